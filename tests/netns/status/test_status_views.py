@@ -13,6 +13,7 @@ from _bus import BASE, NAME, Bus
 from labkit.cluster import Cluster
 from labkit.director import Director
 from labkit.routers import DIRECTORS, VIP, config, holds, wait_master
+from labkit.terminal import Terminal
 from labkit.waiting import wait_for
 
 LAB = {"size": "full"}
@@ -171,6 +172,18 @@ def test_the_page_drains_a_server_and_changes_its_weight(pair):
     page.type('[name="weight"]', "7")
     page.click("#confirm")
     wait_for(lambda: first.server()["effective_weight"] == 7, 20, "it has the weight")
+
+
+def test_the_page_and_top_show_the_responses_of_routes_and_servers(pair):
+    first = pair[0]
+    first.accept(first.good.replace(SERVERS, 'name = "shop", servers = [{ address = "127.0.0.1:9", name = "web-1" }]'))
+    wait_for(lambda: first.node.run(["curl", "-s", VIP]) and first.server()["responses"]["recent_errors"], 20, "a request has failed")
+    first.page.click('[data-action="open"]')
+    first.page.shows("#services", "web-1 127.0.0.1:9", "route shop", "requests, 100 % 5xx")
+    with Terminal(["lvsctl", "--socket", first.socket, "top"]) as top:
+        top.shows("www", "q quit")
+        top.type("\r")
+        assert re.search(r"^shop +1 server +\d+ +100%", top.shows("web-1 127.0.0.1:9", "5XX", "ROUTE"), re.MULTILINE), top.text()
 
 
 def test_the_page_lists_the_certificates(pair):
