@@ -25,7 +25,7 @@ GROUPS = {
         "libnghttp2-dev", "libpcre2-dev", "libncurses-dev", "libc-ares-dev",
     ),
     "sanitized": ("clang-19", "libclang-rt-19-dev", "lld-19"),
-    "vm": ("qemu-system-x86", "g++", "kmod", "zstd"),
+    "vm": ("g++", "kmod", "zstd"),
     "cluster": ("iproute2", "iputils-ping", "procps"),
     "module": ("make", "gcc", "kmod", "xz-utils", "libelf-dev"),
     "debug-kernel": ("make", "gcc-12", "bison", "flex", "bc", "libelf-dev", "libssl-dev", "kmod", "xz-utils", "perl"),

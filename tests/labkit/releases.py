@@ -62,6 +62,15 @@ def download(release: str, names: list[str], where: Path) -> list[Path]:
     return found
 
 
+def download_with_dependencies(release: str, names: list[str], where: Path) -> list[Path]:
+    (where / "partial").mkdir(exist_ok=True)
+    got = _apt(release, "apt-get", "-q", "-y", "--download-only", "--no-install-recommends", "-o",
+               f"Dir::Cache::Archives={where}", "install", *names)
+    if got.returncode != 0:
+        raise LabError(f"apt-get could not download {' '.join(names)}:\n{got.stdout}")
+    return sorted(where.glob("*.deb"))
+
+
 def _apt(release: str, program: str, *arguments: str, cwd: Path | None = None) -> subprocess.CompletedProcess:
     place = CACHE / "apt" / release
     if release not in _updated:

@@ -2,7 +2,7 @@
 """A virtual machine.
 
     vm.py                 runs one command in one
-    qemu.py, stdin.py     its command line, and its input
+    qemu.py, stdin.py     its emulator, and its input
     kernels.py, debug_kernel.py, modules.py   kernels and their modules
     initramfs.py          how it starts
     bytecode.py           compiles its Python beforehand

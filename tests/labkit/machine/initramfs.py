@@ -14,7 +14,6 @@ from pathlib import Path
 from .. import packages
 from ..paths import CACHE
 from ..say import LabError, say
-from . import modules
 from .kernels import Kernel, cache_lock
 
 GUEST = Path(__file__).resolve().parent / "guest"
@@ -42,19 +41,18 @@ def archive(entries) -> bytes:
 def _constant_part(kernel: Kernel) -> bytes:
     sources = sorted(GUEST.glob("*.[ch]pp"))
     digest = hashlib.sha256(repr((COMPILE, MODULES, kernel.version)).encode())
-    for source in (*sources, Path(__file__), *sorted((GUEST / "emulator").iterdir())):
+    for source in (*sources, Path(__file__)):
         digest.update(source.read_bytes())
     cached = CACHE / "initramfs" / f"{kernel.name}-{digest.hexdigest()[:16]}.cpio"
     try:
         return cached.read_bytes()
     except FileNotFoundError:
         pass
-    emulator = modules.emulator(kernel)
     with cache_lock(f"{kernel.name}-initramfs"):
-        return _make(kernel, sources, emulator, cached)
+        return _make(kernel, sources, cached)
 
 
-def _make(kernel: Kernel, sources: list[Path], emulator: Path, cached: Path) -> bytes:
+def _make(kernel: Kernel, sources: list[Path], cached: Path) -> bytes:
     packages.ensure("vm")
     say(f"making the initial RAM disk for Linux {kernel.version}")
     cached.parent.mkdir(parents=True, exist_ok=True)
@@ -63,7 +61,7 @@ def _make(kernel: Kernel, sources: list[Path], emulator: Path, cached: Path) -> 
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if compiled.returncode != 0:
         raise LabError("the guest program does not compile:\n" + compiled.stdout)
-    loaded = [*_module_files(kernel), (emulator.name, emulator.read_bytes())]
+    loaded = _module_files(kernel)
     names = "".join(name + "\n" for name, _ in loaded)
     directories = [(name, 0o040755, b"") for name in ("lab", "lab/ko")]
     content = archive(directories + [("init", 0o100755, program.read_bytes()),

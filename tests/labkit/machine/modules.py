@@ -15,7 +15,6 @@ from . import debug_kernel, kernels
 from .kernels import Kernel
 
 SOURCE = ROOT / "ipvs/kmod"
-EMULATOR = Path(__file__).resolve().parent / "guest/emulator"
 CHOICES = ("stock", "bundled", "none")
 
 
@@ -28,7 +27,7 @@ def bundled(kernel: Kernel) -> Path:
     """Builds the project's module out of tree and puts it ahead of the kernel's own (updates/, as DKMS does)."""
     if not (SOURCE / "Kbuild").exists():
         raise LabError("the bundled IPVS module is not built yet: this tree has no ipvs/kmod/Kbuild. Use --ipvs stock.")
-    place = CACHE / kernel.name / "bundled" / _fingerprint(kernel, SOURCE)
+    place = CACHE / kernel.name / "bundled" / _fingerprint(kernel)
     tree = place / "lib/modules" / kernel.version
     if (tree / "modules.dep.bin").exists():
         return tree
@@ -37,32 +36,13 @@ def bundled(kernel: Kernel) -> Path:
     with kernels.cache_lock(f"{kernel.name}-{place.name}"), one_at_a_time(Path(f"{work}.lock"), "building the module"):
         if not (tree / "modules.dep.bin").exists():
             # The debug kernel has UBSAN for whoever asks.
-            _build(kernel, SOURCE, work, *(["UBSAN_SANITIZE=y"] if kernel.name == "debug" else []))
+            _build(kernel, work, *(["UBSAN_SANITIZE=y"] if kernel.name == "debug" else []))
             # Elsewhere first: cut off halfway it would be a tree that loads the kernel's own.
             unfinished = place / "new"
             _assemble(kernel, work, unfinished / "lib/modules" / kernel.version)
             shutil.rmtree(place / "lib", ignore_errors=True)
             (unfinished / "lib").rename(place / "lib")
     return tree
-
-
-def emulator(kernel: Kernel) -> Path:
-    """The module that lets a guest outlive a fault of its emulator (guest/emulator says which)."""
-    work = CACHE / kernel.name / "emulator" / _fingerprint(kernel, EMULATOR)
-    module = work / "lab_emulator.ko"
-    if not module.exists():
-        kernels.ensure_headers(kernel)
-        with kernels.cache_lock(f"{kernel.name}-emulator"):
-            if not module.exists():
-                _build(kernel, EMULATOR, work)
-    return module
-
-
-def build_all(name: str) -> None:
-    """Fetches the kernel, and builds both of our modules for it."""
-    kernel = kernels.ensure(name)
-    bundled(kernel)
-    emulator(kernel)
 
 
 def make(kernel: Kernel, *arguments, groups: tuple[str, ...] = (), shared: tuple[Path, ...] = ()):
@@ -73,23 +53,23 @@ def make(kernel: Kernel, *arguments, groups: tuple[str, ...] = (), shared: tuple
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
 
-def _fingerprint(kernel: Kernel, source: Path) -> str:
+def _fingerprint(kernel: Kernel) -> str:
     digest = hashlib.sha256(kernel.version.encode())
-    for path in sorted(source.rglob("*")):
+    for path in sorted(SOURCE.rglob("*")):
         if path.is_file() and (path.suffix in (".c", ".h", ".S") or path.name in ("Kbuild", "Makefile")):
-            digest.update(str(path.relative_to(source)).encode() + b"\0" + path.read_bytes())
+            digest.update(str(path.relative_to(SOURCE)).encode() + b"\0" + path.read_bytes())
     return digest.hexdigest()[:16]
 
 
-def _build(kernel: Kernel, source: Path, work: Path, *settings: str) -> None:
-    say(f"building {source.relative_to(ROOT)} against {kernel.headers}")
-    shutil.copytree(source, work, dirs_exist_ok=True, copy_function=_copy_if_changed,
+def _build(kernel: Kernel, work: Path, *settings: str) -> None:
+    say(f"building {SOURCE.relative_to(ROOT)} against {kernel.headers}")
+    shutil.copytree(SOURCE, work, dirs_exist_ok=True, copy_function=_copy_if_changed,
                     ignore=shutil.ignore_patterns("*.o", "*.ko", "*.mod", "*.mod.c", ".*.cmd", "lvs_config.h"))
     for module in work.rglob("*.ko"):  # Kbuild may no longer name it
         module.unlink()
     made = make(kernel, "-C", work, f"-j{os.cpu_count()}", "W=1", "KCFLAGS=-Werror", *settings, shared=(work,))
     if made.returncode != 0:
-        raise LabError(f"{source.relative_to(ROOT)} does not build:\n" + tail(made.stdout))
+        raise LabError(f"{SOURCE.relative_to(ROOT)} does not build:\n" + tail(made.stdout))
 
 
 def _copy_if_changed(source: str, copy: str) -> None:

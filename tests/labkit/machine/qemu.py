@@ -1,16 +1,31 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The command line of QEMU: what the machine is made of."""
+"""QEMU and its command line: what the machine is made of.
 
+    CACHE/qemu/        QEMU of Debian 13 with its libraries, unpacked
+
+The lab uses this QEMU on every release. Under QEMU 7.2 of Debian 12, guests with two CPUs have crashed and hung.
+"""
+
+import shutil
 from pathlib import Path
+
+from .. import releases
+from ..paths import CACHE
+from ..say import say
+from . import kernels
+
+HOME = CACHE / "qemu"
+LIBRARIES = HOME / "usr/lib/x86_64-linux-gnu"
+PROGRAM = (LIBRARIES / "ld-linux-x86-64.so.2", "--library-path", LIBRARIES, HOME / "usr/bin/qemu-system-x86_64",
+           "-L", HOME / "usr/share/qemu", "-L", HOME / "usr/share/seabios")
 
 # mitigations=off and nokaslr: nothing hostile runs here, and addresses in an oops stay comparable.
 # tsc=reliable: the emulated TSC is the host's; without it the kernel falls back to a clock that traps.
 # lsm=yama: without SELinux, whose netfilter hooks see every packet, and without AppArmor.
 # loglevel=5: warnings, and with them what every CPU was doing when one of them is stuck.
 # oops=panic panic=-1: with QEMU's -no-reboot, a broken kernel ends the machine at once.
-# maxcpus=1: guest/emulator starts the other CPUs.
 KERNEL_COMMAND_LINE = ("console=ttyS0 loglevel=5 panic=-1 oops=panic mitigations=off nokaslr tsc=reliable no_timer_check "
-                       "random.trust_cpu=on nowatchdog audit=0 lsm=yama fstab=no systemd.gpt_auto=no net.ifnames=0 maxcpus=1")
+                       "random.trust_cpu=on nowatchdog audit=0 lsm=yama fstab=no systemd.gpt_auto=no net.ifnames=0")
 
 # norandmaps: QEMU translates a program again for each address it is loaded at; this makes a start twice as fast.
 # init_on_alloc=0: clearing every page is slow here. A machine that counts instructions keeps Debian's settings.
@@ -30,11 +45,27 @@ CARDS = ["-netdev", "hubport,id=a,hubid=0", "-netdev", "hubport,id=b,hubid=0",
 CPU = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand,+aes,+pclmulqdq,+rdtscp"
 
 
+def ensure() -> None:
+    """Fetches QEMU unless the cache has it."""
+    if HOME.exists():
+        return
+    with kernels.cache_lock("qemu"):
+        if HOME.exists():
+            return
+        say(f"fetching QEMU of Debian 13 into {HOME} (once)")
+        work = kernels.fresh(CACHE / "qemu.new")
+        for package in releases.download_with_dependencies("trixie", ["qemu-system-x86"], work):
+            kernels.run("dpkg-deb", "-x", package, work / "root")
+        (work / "root").rename(HOME)
+        shutil.rmtree(work)
+
+
 def command_line(options, kernel, ram_disk: int, ends: dict[str, int]) -> list[str]:
     """ends: descriptors of the machine's console and of its four ports (guest/guest.hpp)."""
     accelerator = "tcg,tb-size=256,thread=" + ("single" if options.icount else "multi")
     command = [
-        "qemu-system-x86_64", "-name", "lvsd-lab", "-nodefaults", "-no-user-config", "-display", "none", "-no-reboot",
+        *map(str, PROGRAM), "-name", "lvsd-lab,process=qemu-lvsd-lab",
+        "-nodefaults", "-no-user-config", "-display", "none", "-no-reboot",
         "-machine", "pc,usb=off,vmport=off,hpet=off", "-accel", accelerator, "-cpu", CPU,
         "-smp", str(1 if options.icount else options.cpus), "-m", str(options.memory),
         "-kernel", str(kernel.vmlinux), "-initrd", f"/proc/self/fd/{ram_disk}",

@@ -51,6 +51,7 @@ class Options:
 def run(options: Options, command: list[str], environment=None, preset: str = "release") -> int:
     """Boots a machine, runs the command in it, and returns its exit status."""
     bytecode.prepare()
+    qemu.ensure()
     machine = Machine(options, command, os.environ if environment is None else environment, preset)
     return machine.run()
 
@@ -82,6 +83,9 @@ class Machine:
                 self._start()
                 return self._serve(deadline)
         except Interrupted as interrupted:
+            if interrupted.status == 128 + signal.SIGALRM:
+                say("the machine does not answer, and is ended" + self._last_words())
+                return TIMED_OUT
             say("interrupted")
             return interrupted.status
         finally:
@@ -105,8 +109,6 @@ class Machine:
                 qemu.command_line(self.options, self.kernel, ram_disk, descriptors),
                 pass_fds=(ram_disk, *descriptors.values()), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                 stderr=subprocess.STDOUT, start_new_session=True, preexec_fn=_prepare_process)
-        except FileNotFoundError:
-            raise LabError("qemu-system-x86_64 is not installed, though its package should be") from None
         finally:
             os.close(ram_disk)
             for end in guest_ends.values():
@@ -230,7 +232,8 @@ def _catch_signals() -> dict:
     def interrupt(number, _frame):
         raise Interrupted(number)
 
-    return {number: signal.signal(number, interrupt) for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)}
+    return {number: signal.signal(number, interrupt)
+            for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGALRM)}
 
 
 def _prepare_process() -> None:

@@ -54,10 +54,10 @@ def main() -> int:
     try:
         long = "--long" in sys.argv
         for name in kernels.RELEASED if long else kernels.DEBIAN:
-            modules.build_all(name)
+            modules.bundled(kernels.ensure(name))
         cleanroot.ensure(kernels.of(releases.here()))
         if long:
-            modules.build_all("debug")
+            modules.bundled(kernels.ensure("debug"))
     except LabError as error:
         say(str(error))
         return error.status

@@ -90,7 +90,7 @@ def pytest_runtest_protocol(item):
     def too_long(*_):
         raise TookTooLong(f"the test took longer than {limit:g} s")
 
-    _tell(kind="begun", id=item.nodeid)
+    _tell(kind="begun", id=item.nodeid, limit=limit)
     previous = signal.signal(signal.SIGALRM, too_long)
     signal.setitimer(signal.ITIMER_REAL, limit)
     try:

@@ -4,7 +4,9 @@
 import json
 import os
 import re
+import signal
 import subprocess
+import threading
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -17,6 +19,7 @@ from .tally import Result
 MARK = "@lab "  # begins a message of pytest_lab.py, which this module must not import: pytest may not be there yet
 PYTEST = ("/usr/bin/python3", "-m", "pytest", "-p", "labkit.runner.pytest_lab", "-p", "no:cacheprovider",
           "--import-mode", "importlib", "-q")
+GRACE = 120  # seconds after the limit of a test, until its machine counts as hung
 MAX_PATTERN = 60_000  # bytes in one command line argument; the kernel's limit is 128 KiB
 
 
@@ -112,6 +115,7 @@ class PytestRun:
         self.tally = tally
         self.open: dict[str, str] = {}  # the tests that are collected and have not ended, with their marks
         self.running = ""
+        self.limit = 0.0  # seconds, of the running test
         self.output: list[str] = []
 
     def take(self, line: str) -> None:
@@ -123,7 +127,7 @@ class PytestRun:
         if message["kind"] == "collected":
             self.open = message["tests"]
         elif message["kind"] == "begun":
-            self.running = message["id"]
+            self.running, self.limit = message["id"], message["limit"]
         elif message["kind"] == "ended":
             self.open.pop(message["id"], None)
             self.running = ""
@@ -140,6 +144,24 @@ class PytestRun:
 
     def _add(self, name: str, outcome: str, seconds: float, text: str) -> None:
         self.tally.add(_result(self.suite, short_name(name), outcome, seconds, text))
+
+
+class Watchdog:
+    """A kernel that hangs cannot end its test. This sends SIGALRM to `lab run`, which then prints the console."""
+
+    def __init__(self, machine: subprocess.Popen):
+        self.machine = machine
+        self.timer = None
+
+    def watch(self, seconds: float) -> None:
+        self.cancel()
+        self.timer = threading.Timer(seconds, self.machine.send_signal, [signal.SIGALRM])
+        self.timer.daemon = True
+        self.timer.start()
+
+    def cancel(self) -> None:
+        if self.timer:
+            self.timer.cancel()
 
 
 def environment() -> dict[str, str]:
@@ -171,10 +193,15 @@ def pytest_suite(job: Job, tally, prefix: list) -> None:
     others.write_text(json.dumps(job.others))
     run = PytestRun(job.suite, tally)
     command = [*prefix, *PYTEST, "--rootdir", ROOT, f"--leave-out={others}", *names]
+    has_real_clock = job.machine and ("icount", True) not in job.machine
     with open(log_path, "a") as log, reading(command, cwd=ROOT, env=environment()) as running:
+        watchdog = Watchdog(running)
         for line in running.stdout:
             log.write(line)
             log.flush()
             run.take(line)
+            if has_real_clock and run.running:
+                watchdog.watch(run.limit + GRACE)
+        watchdog.cancel()
     others.unlink()
     run.finish(names[0], running.returncode)

@@ -22,7 +22,7 @@ from pathlib import Path
 
 from .. import build, packages, priority
 from ..child import GIVES_WAY, side_by_side
-from ..machine import bytecode, debug_kernel, kernels, modules
+from ..machine import bytecode, debug_kernel, kernels, modules, qemu
 from ..paths import BUILD, CACHE, LOGS, TESTS
 from ..progress import in_words
 from ..say import LabError, say
@@ -132,7 +132,8 @@ class _Run:
         for suite in filter(selection.may_match, plan.FOLDERS):
             self.jobs += self._plan(suite)
         if any(job.machine[:1] == ("6.1",) for job in self.jobs):
-            modules.build_all("6.1")
+            modules.bundled(kernels.ensure("6.1"))
+            qemu.ensure()
             bytecode.prepare()
 
     def _plan(self, suite: str) -> list[Job]:

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from labkit.machine import kernels
+from labkit.runner import plan, suites, tally as tallies
 from labkit.waiting import wait_for
 
 LAB = Path(__file__).resolve().parents[2] / "lab"
@@ -106,12 +107,25 @@ def test_one_cpu_and_counted_instructions():
 
 @pytest.mark.parametrize("kernel", kernels.RELEASED)
 @pytest.mark.long(unless=["6.1"])
-def test_the_kernel_asked_for_outlives_stale_breakpoints(kernel):
-    """Without the module of guest/emulator, some runs with two CPUs end in "Oops: int3"."""
-    done = lab_run("sh", "-c", "uname -r; cat /sys/module/lab_emulator/parameters/survived", options=("--kernel", kernel))
-    version, survived = done.stdout.split()
+def test_the_kernel_asked_for_runs_on_two_cpus_of_the_unpacked_qemu(kernel):
+    done = lab_run("sh", "-ec", "uname -r; nproc; cat /sys/class/dmi/id/product_version", options=("--kernel", kernel))
+    assert done.returncode == 0, done.stderr
+    version, cpus, board = done.stdout.split()
     assert version == kernels.ensure(kernel).version and version.startswith(kernels.series(kernel) + ".")
-    assert done.returncode == 0 and int(survived) >= 0, done.stderr
+    assert cpus == "2" and board.startswith("pc-i440fx-10.")
+
+
+@pytest.mark.long
+def test_the_runner_ends_a_machine_that_hangs_in_a_test(tmp_path, monkeypatch):
+    file = tmp_path / "test_stops.py"
+    file.write_text("import os, signal, pytest\n@pytest.mark.limit(1)\ndef test_x():\n    os.kill(os.getpid(), signal.SIGSTOP)\n")
+    for name, value in (("ROOT", tmp_path), ("LOGS", tmp_path), ("GRACE", 1)):
+        monkeypatch.setattr(suites, name, value)
+    monkeypatch.setattr(tallies, "LOGS", tmp_path)
+    tally = tallies.Tally()
+    suites.pytest_suite(plan.Job("vm-6.1", ("6.1",), tests={file: []}), tally, [LAB, "run", "--ipvs", "none", "--"])
+    (result,) = tally.results
+    assert result.outcome == "failed" and "the machine does not answer" in result.text
 
 
 @pytest.mark.parametrize("ipvs, loaded", [("stock", "yes"), ("none", "no")])

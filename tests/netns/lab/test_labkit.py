@@ -58,8 +58,8 @@ def test_each_test_of_a_run_is_counted():
 
 
 def test_a_run_that_is_cut_off_fails_every_test_it_owes():
-    assert pytest_run(COLLECTED, ended("a"), {"kind": "begun", "id": "tests/vm/test_x.py::b"}, "lab: panic\n",
-                      status=125) == [("vm-6.1/test_x.py::a", "passed"), ("vm-6.1/test_x.py::b", "failed")]
+    assert pytest_run(COLLECTED, ended("a"), {"kind": "begun", "id": "tests/vm/test_x.py::b", "limit": 120},
+                      "lab: panic\n", status=125) == [("vm-6.1/test_x.py::a", "passed"), ("vm-6.1/test_x.py::b", "failed")]
 
 
 def test_a_run_that_reports_nothing_is_a_failure():
