@@ -10,7 +10,7 @@ import pytest
 from labkit import releases, workshop
 from labkit.paths import ROOT
 
-LAB = {"beside": True}
+LAB = {"size": "long", "beside": True}
 SCRIPT = """
 cmake --preset release -B build/plain -DCMAKE_BUILD_TYPE=None
 cmake --build build/plain --target lvsd-all -j "$(nproc)"
