@@ -124,7 +124,7 @@ def _add_test(commands) -> None:
         "`, N skipped`). Exits 0 only if none failed. Logs stay in build/test-logs.")
     sizes = parser.add_mutually_exclusive_group()
     for name, text in (("quick", "only what takes seconds and needs no virtual machine"),
-                       ("full", "only the tests that CI runs after the plain command; about half an hour"),
+                       ("full", "only the tests that CI runs after the plain command; 30 to 67 minutes"),
                        ("long", "every test, for before a release; hours")):
         sizes.add_argument(f"--{name}", dest="run", action="store_const", const=name, default="short", help=text)
     parser.add_argument("--on", choices=releases.SUITES, default=releases.here(), help="build and test in a root of this "
