@@ -57,6 +57,7 @@ ip link set eth7 up multicast on arp on
 ip address add 192.0.2.1/24 dev eth7
 cat >/etc/lvsd/lvsd.toml <<'CONFIG'
 virtual_router.web = { interface = "eth7", vrid = 51, addresses = ["192.0.2.10/24"] }
+global.restart_lease = "10m" # this machine gives way to others, so a restart can take longer than the default
 [virtual_service.web]
 address = "192.0.2.10:80"
 servers = ["192.0.2.1:8080"]
