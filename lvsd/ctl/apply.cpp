@@ -54,6 +54,15 @@ std::string applied_text(const json::value& answer) {
     return out + fmt::format("lvsd goes back in {}, unless you run: lvsctl confirm\n", to_string(span));
 }
 
+// A new revision has written files, even if no setting differs.
+bool has_applied_something(const json::value& answer) {
+    if (answer.at("changes").as_bool()) return true;
+    const auto* directors = answer.as_object().if_contains("directors");
+    const auto has_changed = [](const json::value& each) { return each.at("changes").as_bool(); };
+    return directors != nullptr &&
+           (answer.at("revision") != 0 || std::ranges::any_of(directors->as_array(), has_changed));
+}
+
 class Plan : public Command {
 public:
     void declare(CLI::App& app) override {
@@ -64,7 +73,7 @@ public:
         const auto answer = ask_patiently(context.source, {"Plan", {absolute(file_)}}, "the plan");
         if (!answer) return report_error(answer.error());
         const auto plan = json::parse(*answer);
-        const int printed = context.json ? print(*answer + '\n') : print_paged(readable(plan), context.use_pager);
+        const int printed = context.json ? report_json(*answer) : print_paged(readable(plan), context.use_pager);
         if (printed != 0) return kFailed;
         return plan.at("changes").as_bool() ? 2 : 0;
     }
@@ -95,7 +104,9 @@ protected:
     }
     static int report(const Context& context, const Result<std::string>& answer) {
         if (!answer) return report_error(answer.error());
-        return print(context.json ? *answer + '\n' : applied_text(json::parse(*answer)));
+        const auto whole = json::parse(*answer);
+        report_changed(has_applied_something(whole));
+        return context.json ? report_json(*answer) : print(applied_text(whole));
     }
     [[nodiscard]] bool needs_confirmation() const { return !confirm_.empty(); }
 
@@ -151,7 +162,8 @@ struct Confirm : Command {
     int run(const Context& context) override {
         const auto answer = ask(context.source, {"Confirm"});
         if (!answer) return report_error(answer.error());
-        if (context.json) return print(*answer + '\n');
+        report_changed(true);
+        if (context.json) return report_json(*answer);
         const auto whole = json::parse(*answer);
         return print(fmt::format("confirmed: configuration {}\n", json::serialize(whole.at("revision"))) +
                      arrival_text(whole));
@@ -177,7 +189,7 @@ struct History : Command {
         const auto overview = fetch_overview(context.source, {});
         if (!overview) return report_error(overview.error());
         if (context.json)
-            return print(json::serialize(json::parse(state::to_json(*overview)).at("cluster").at("history")) + '\n');
+            return report_json(json::serialize(json::parse(state::to_json(*overview)).at("cluster").at("history")));
         const auto view = view_of_terminal();
         Table table({{"NUMBER", true}, {"TIME"}, {"USER"}, {"DIRECTOR"}, {"STATE"}, {"SUMMARY"}});
         for (const auto& each : overview->cluster.history)

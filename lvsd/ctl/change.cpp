@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "lvsd/ctl/cells.hpp"
+#include "lvsd/ctl/effects.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::ctl {
@@ -27,10 +28,23 @@ void warn_unless_stored(const json::value& answer) {
                    "its log has the reason\n");
 }
 
-int report_servers(const Context& context, const Result<std::string>& answer, const std::string& action) {
+// Sends a command whose first argument names servers.
+int change_servers(const Context& context, const MethodCall& call, const std::string& action) {
+    const auto& target = std::get<std::string>(call.arguments.front());
+    const state::Selection services{target.contains('/') ? target.substr(0, target.rfind('/')) : "", state::Order::name,
+                                    0, UINT32_MAX, true};
+    const auto before = state_for_json(context, services);
+    const auto answer = ask(context.source, call);
     if (!answer) return report_error(answer.error());
-    if (context.json) return print(*answer + '\n');
     const auto whole = json::parse(*answer);
+    if (context.json) {
+        const auto after = state_for_json(context, services);
+        report_changed(std::ranges::any_of(whole.at("servers").as_array(), [&](const json::value& each) {
+            return !before || !after ||
+                   has_server_changed(*before, *after, each.at("service").as_string(), each.at("server").as_string());
+        }));
+        return report_json(*answer);
+    }
     std::string out;
     for (const auto& server : whole.at("servers").as_array())
         out += fmt::format("{}: {}/{}\n", action, text_of(server.at("service")), text_of(server.at("server")));
@@ -54,11 +68,9 @@ int wait_until_drained(const Context& context, const std::string& target, bool i
         const auto answer = ask(context.source, {"CountConnections", {target, is_local}});
         if (!answer) return report_error(answer.error());
         const auto directors = json::parse(*answer).at("directors").as_array();
-        if (const auto names = names_in(directors, "in-use"); !names.empty()) {
-            fmt::print(stderr, "lvsctl: {} gets new connections on {}: the drain has ended there\n", printable(target),
-                       names);
-            return kFailed;
-        }
+        if (const auto names = names_in(directors, "in-use"); !names.empty())
+            return report_failure(
+                fmt::format("{} gets new connections on {}: the drain has ended there", target, names));
         std::string line;
         for (const auto& each : directors)
             if (each.at("state") == "draining")
@@ -67,12 +79,9 @@ int wait_until_drained(const Context& context, const std::string& target, bool i
         if (const auto names = names_in(directors, "counting"); !names.empty()) line += ", no count yet on " + names;
         const auto silent = names_in(directors, "unknown");
         if (silent.empty()) all_answered = monotonic_now();
-        if (!silent.empty() && line.empty() && monotonic_now() >= std::min(cut, all_answered + kLongestSilence)) {
-            fmt::print(stderr,
-                       "lvsctl: no answer from {}, so {} may still have connections there; see lvsctl cluster\n",
-                       silent, printable(target));
-            return kFailed;
-        }
+        if (!silent.empty() && line.empty() && monotonic_now() >= std::min(cut, all_answered + kLongestSilence))
+            return report_failure(fmt::format(
+                "no answer from {}, so {} may still have connections there; see lvsctl cluster", silent, target));
         if (!silent.empty()) line += ", no answer from " + silent;
         if (line.empty()) return context.json ? kDone : print("drained: " + printable(target) + '\n');
         if (std::exchange(shown, line) != line) fmt::print(stderr, "waiting: {}\n", line.substr(2));
@@ -112,16 +121,14 @@ public:
             action = "reset-weight";
         } else if (takes_ == Takes::weight) {
             const auto number = parse_number(weight_);
-            if (!number || *number > 65535) {
-                fmt::print(stderr, "lvsctl: invalid WEIGHT {}: expected 0 to 65535 or `reset`\n", printable(weight_));
-                return kUsage;
-            }
+            if (!number || *number > 65535)
+                return report_failure(fmt::format("invalid WEIGHT {}: expected 0 to 65535 or `reset`", weight_),
+                                      kUsage);
             weight = static_cast<std::uint32_t>(*number);
         }
-        const auto answer =
-            ask(context.source, {is_local_ ? "OverrideServerLocally" : "OverrideServer",
-                                 {target_, action, weight, microseconds(timeout_), microseconds(expires_), reason_}});
-        const int status = report_servers(context, answer, action);
+        const MethodCall call{is_local_ ? "OverrideServerLocally" : "OverrideServer",
+                              {target_, action, weight, microseconds(timeout_), microseconds(expires_), reason_}};
+        const int status = change_servers(context, call, action);
         if (status != kDone || !waits_) return status;
         return wait_until_drained(context, target_, is_local_, std::chrono::microseconds(microseconds(timeout_)));
     }
@@ -146,7 +153,7 @@ public:
     }
     int run(const Context& context) override {
         const MethodCall call{"AddServer", {target_, weight_.has_value(), weight_.value_or(0), route_}};
-        return report_servers(context, ask(context.source, call), "add");
+        return change_servers(context, call, "add");
     }
 
 private:
@@ -160,9 +167,7 @@ public:
         app.add_option("SERVER", target_, "SERVICE/ADDRESS:PORT")->required();
         app.footer("Its connections go on for the `drain_timeout` of its service. Its overrides end.");
     }
-    int run(const Context& context) override {
-        return report_servers(context, ask(context.source, {"RemoveServer", {target_}}), "remove");
-    }
+    int run(const Context& context) override { return change_servers(context, {"RemoveServer", {target_}}, "remove"); }
 
 private:
     std::string target_;
@@ -201,9 +206,11 @@ public:
     int run(const Context& context) override {
         if (router_.empty())
             if (const int status = find_the_only_one(context); status != 0) return status;
+        const auto before = state_for_json(context);
         const auto answer = ask(context.source, {"OverrideRouter", {router_, std::string(action_)}, kLong});
         if (!answer) return report_error(answer.error());
-        if (context.json) return print(*answer + '\n');
+        report_changed(!before || changes_router(*before, router_, action_));
+        if (context.json) return report_json(*answer);
         warn_unless_stored(json::parse(*answer));
         return print(printable(fmt::format("{}: {}", action_, router_)) + '\n');
     }
@@ -214,14 +221,11 @@ private:
         if (!described) return report_error(described.error());
         const auto whole = json::parse(*described);
         const auto& routers = whole.at("routers").as_array();
-        if (routers.size() != 1) {
-            if (routers.empty())
-                fmt::print(stderr, "lvsctl: lvsd has no virtual routers\n");
-            else
-                fmt::print(stderr, "lvsctl: lvsd has {} virtual routers: name one of them (see lvsctl routers)\n",
-                           routers.size());
-            return kUsage;
-        }
+        if (routers.empty()) return report_failure("lvsd has no virtual routers", kUsage);
+        if (routers.size() != 1)
+            return report_failure(
+                fmt::format("lvsd has {} virtual routers: name one of them (see lvsctl routers)", routers.size()),
+                kUsage);
         router_ = json::value_to<std::string>(routers.front().at("name"));
         return 0;
     }
@@ -252,8 +256,12 @@ struct Release : RouterCommand {
 
 // Sends the command, and prints the membership until it is stable. Fails if it is then not `goal`.
 int change_membership(const Context& context, const MethodCall& order, std::string_view goal) {
+    const auto before = state_for_json(context);
     const auto answer = ask(context.source, order);
     if (!answer) return report_error(answer.error());
+    report_json(*answer);
+    report_changed(!before || (before->cluster.membership != goal &&
+                               before->cluster.membership != (goal == "left" ? "leaving" : "starting")));
     warn_unless_stored(json::parse(*answer));
     for (std::string shown;; std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
         const auto overview = fetch_overview(context.source, {});
@@ -262,10 +270,8 @@ int change_membership(const Context& context, const MethodCall& order, std::stri
         const auto line = printable(member_text(*overview)) + '\n';
         if (!context.json && std::exchange(shown, line) != line && print(line) != 0) return kFailed;
         if (cluster.membership == "leaving" || cluster.membership == "starting") continue;
-        if (cluster.membership == goal || cluster.membership.empty())
-            return context.json ? print(*answer + '\n') : kDone;
-        fmt::print(stderr, "lvsctl: somebody else has given the opposite order meanwhile\n");
-        return kFailed;
+        if (cluster.membership == goal || cluster.membership.empty()) return kDone;
+        return report_failure("somebody else has given the opposite order meanwhile");
     }
 }
 
@@ -314,6 +320,12 @@ Result<std::string> ask_patiently(const Source& source, MethodCall question, std
     if (answer.wait_for(std::chrono::seconds(2)) != std::future_status::ready && ::isatty(STDERR_FILENO) == 1)
         fmt::print(stderr, "waiting for {}\n", waits_for);
     return answer.get();
+}
+
+std::optional<state::Overview> state_for_json(const Context& context, const state::Selection& selection) {
+    if (!context.json) return std::nullopt;
+    auto overview = fetch_overview(context.source, selection);
+    return overview ? std::optional(std::move(*overview)) : std::nullopt;
 }
 
 std::uint64_t microseconds(const std::string& span) {

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "lvsd/ctl/command.hpp"
+#include "lvsd/ctl/outcome.hpp"
 
 namespace lvs::ctl {
 
@@ -18,6 +19,10 @@ inline constexpr std::uint64_t kLong = 120'000'000;  // microseconds; lvsd needs
 [[nodiscard]] std::uint64_t microseconds(const std::string& span);  // the span is valid; empty: 0
 [[nodiscard]] CLI::Validator is_not_zero();                         // on D-Bus a span of 0 means "never"
 [[nodiscard]] std::string text_of(const boost::json::value& text);  // printable
+
+// The state from which --json derives `changed`. Nothing without --json, or if lvsd does not give it.
+[[nodiscard]] std::optional<state::Overview> state_for_json(const Context& context,
+                                                            const state::Selection& selection = {});
 
 // Where a command has arrived, as lines; empty without other members. It warns if lvsd could not store the command.
 [[nodiscard]] std::string arrival_text(const boost::json::value& answer);

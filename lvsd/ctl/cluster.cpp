@@ -18,6 +18,15 @@ const state::Peer* peer_of(const state::Cluster& cluster, const state::Member& m
     return nullptr;
 }
 
+// Each success makes a token or a key, or uses a token up. A join or a removal can also fail after its first step.
+Result<std::string> change_cluster(const Context& context, const MethodCall& call, std::string_view waits_for) {
+    const auto before = state_for_json(context);
+    auto answer = ask_patiently(context.source, call, waits_for);
+    const auto after = answer ? std::nullopt : state_for_json(context);
+    report_changed(answer || (before && after && before->cluster.members.size() != after->cluster.members.size()));
+    return answer;
+}
+
 struct ListMembers : Command {
     void declare(CLI::App& /*app*/) override {}
     int run(const Context& context) override {
@@ -26,9 +35,8 @@ struct ListMembers : Command {
         const auto& cluster = overview->cluster;
         if (context.json) {
             const auto members = json::parse(state::to_json(*overview)).at("cluster").at("members");
-            return print(json::serialize(json::object{
-                             {"name", cluster.name}, {"replicates", cluster.replicates}, {"members", members}}) +
-                         '\n');
+            return report_json(json::serialize(
+                json::object{{"name", cluster.name}, {"replicates", cluster.replicates}, {"members", members}}));
         }
         if (!cluster.replicates)
             return print(printable(cluster.name) + " is in no cluster; make one with lvsctl cluster init\n");
@@ -58,9 +66,9 @@ public:
         app.footer("It makes the cluster's key unless there is one. Run it again for each further director.");
     }
     int run(const Context& context) override {
-        const auto answer = ask_patiently(context.source, {"ClusterInit", {address_}}, "the disk");
+        const auto answer = change_cluster(context, {"ClusterInit", {address_}}, "the disk");
         if (!answer) return report_error(answer.error());
-        if (context.json) return print(*answer + '\n');
+        if (context.json) return report_json(*answer);
         const auto whole = json::parse(*answer);
         const Duration life = std::chrono::microseconds(whole.at("expires_us").to_number<std::int64_t>());
         fmt::print(stderr,
@@ -85,10 +93,9 @@ public:
             "The cluster's configuration replaces that of this director. lvsd keeps a copy of the former files.");
     }
     int run(const Context& context) override {
-        const auto answer =
-            ask_patiently(context.source, {"ClusterJoin", {address_, token_, force_}}, "the other director");
+        const auto answer = change_cluster(context, {"ClusterJoin", {address_, token_, force_}}, "the other director");
         if (!answer) return report_error(answer.error());
-        if (context.json) return print(*answer + '\n');
+        if (context.json) return report_json(*answer);
         const auto whole = json::parse(*answer);
         std::string members, notes;
         for (const auto& member : whole.at("members").as_array())
@@ -113,9 +120,9 @@ public:
             "master.");
     }
     int run(const Context& context) override {
-        const auto answer = ask_patiently(context.source, {"ClusterRemove", {member_}}, "the other members");
+        const auto answer = change_cluster(context, {"ClusterRemove", {member_}}, "the other members");
         if (!answer) return report_error(answer.error());
-        if (context.json) return print(*answer + '\n');
+        if (context.json) return report_json(*answer);
         return print(printable(member_) +
                      " is removed, and the cluster has a new key. Stop lvsd there, if it still runs.\n");
     }
@@ -129,9 +136,9 @@ struct Rekey : Command {
         app.footer("All members must be reachable. No connection of a client ends.");
     }
     int run(const Context& context) override {
-        const auto answer = ask_patiently(context.source, {"ClusterRekey"}, "the other members");
+        const auto answer = change_cluster(context, {"ClusterRekey"}, "the other members");
         if (!answer) return report_error(answer.error());
-        return print(context.json ? *answer + '\n' : "The cluster has a new key.\n");
+        return context.json ? report_json(*answer) : print("The cluster has a new key.\n");
     }
 };
 

@@ -7,7 +7,7 @@
 // the options that every command has: --socket, --system, --json, --no-pager.
 //
 // Every command exits with kDone, kFailed or kUsage. If a command has other exit statuses, its help and lvsctl(1) list
-// them.
+// them. A command reports its JSON, its failure and its effect through outcome.hpp.
 #pragma once
 
 #include <CLI/CLI.hpp>
@@ -70,7 +70,5 @@ std::unique_ptr<Command> make_command() {
 
 // Fetches the whole state. After an error it prints the error on standard error and returns nothing.
 [[nodiscard]] std::optional<state::Snapshot> fetch_snapshot(const Context& context);
-// Prints on standard error why lvsd refused, or that it cannot be reached and what to do. Returns kFailed.
-int report_error(const Error& error);
 
 }  // namespace lvs::ctl

@@ -6,6 +6,8 @@
 //   main          the command line; tables of commands (command.hpp)
 //   bus, fetch    connect to lvsd (private socket or system bus), call it       block, with a deadline
 //   terminal      colours, pager
+//   outcome       the JSON, the failure and the effect of the command
+//   effects       whether a command is a change                                 pure
 //   table         aligns rows of cells                                          pure
 //   cells         a value of the state as a cell                                pure
 //   status        the screens of `lvsctl status`                                pure

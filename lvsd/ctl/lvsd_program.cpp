@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/ctl/lvsd_program.hpp"
 
-#include <fcntl.h>
 #include <fmt/core.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -25,6 +25,16 @@ std::string find_lvsd() {
     return "lvsd";  // in PATH
 }
 
+// Reads a file from its beginning, and closes it.
+std::string take_text(int fd) {
+    std::string out;
+    std::array<char, 65536> chunk{};
+    for (ssize_t got = 0; (got = ::pread(fd, chunk.data(), chunk.size(), static_cast<off_t>(out.size()))) > 0;)
+        out.append(chunk.data(), static_cast<std::size_t>(got));
+    ::close(fd);
+    return out;
+}
+
 }  // namespace
 
 int become_lvsd(std::vector<std::string> arguments) {
@@ -38,39 +48,20 @@ int become_lvsd(std::vector<std::string> arguments) {
     return kFailed;
 }
 
-std::string output_of_lvsd(std::vector<std::string> arguments) {
-    std::array<int, 2> ends{};
-    if (::pipe2(ends.data(), O_CLOEXEC) != 0) return {};
-    const auto child = ::fork();
+LvsdOutput run_lvsd(std::vector<std::string> arguments) {
+    const int out = ::memfd_create("out", MFD_CLOEXEC), err = ::memfd_create("err", MFD_CLOEXEC);
+    const auto child = out < 0 || err < 0 ? -1 : ::fork();
     if (child == 0) {
-        ::dup2(ends[1], STDOUT_FILENO);
-        ::_exit(become_lvsd(std::move(arguments)));
-    }
-    ::close(ends[1]);
-    std::string out;
-    std::array<char, 65536> chunk{};
-    for (ssize_t got = 1; child > 0 && got != 0;) {
-        got = ::read(ends[0], chunk.data(), chunk.size());
-        if (got > 0) out.append(chunk.data(), static_cast<std::size_t>(got));
-        if (got < 0 && errno != EINTR) break;
-    }
-    ::close(ends[0]);
-    while (child > 0 && ::waitpid(child, nullptr, 0) < 0 && errno == EINTR) {
-    }
-    return out;
-}
-
-int run_lvsd(std::vector<std::string> arguments) {
-    const auto child = ::fork();
-    if (child == 0) {
-        const int nowhere = ::open("/dev/null", O_WRONLY | O_CLOEXEC);
-        ::dup2(nowhere, STDOUT_FILENO);
+        ::dup2(out, STDOUT_FILENO);
+        ::dup2(err, STDERR_FILENO);
         ::_exit(become_lvsd(std::move(arguments)));
     }
     int status = 0;
     while (child > 0 && ::waitpid(child, &status, 0) < 0 && errno == EINTR) {
     }
-    return child > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+    LvsdOutput result{child > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : -1, take_text(out), take_text(err)};
+    if (result.err.ends_with('\n')) result.err.pop_back();
+    return result;
 }
 
 }  // namespace lvs::ctl

@@ -11,9 +11,12 @@ namespace lvs::ctl {
 
 // Becomes `lvsd ARGUMENTS`. Returns only if lvsd cannot be started: kFailed, after a message.
 [[nodiscard]] int become_lvsd(std::vector<std::string> arguments);
-// Runs `lvsd ARGUMENTS` and returns its standard output.
-[[nodiscard]] std::string output_of_lvsd(std::vector<std::string> arguments);
-// Runs `lvsd ARGUMENTS` with standard output discarded. Returns its exit status, or -1.
-[[nodiscard]] int run_lvsd(std::vector<std::string> arguments);
+
+struct LvsdOutput {
+    int status = -1;       // its exit status; -1: it was killed, or not started
+    std::string out, err;  // standard output; standard error without the last line end
+};
+// Runs `lvsd ARGUMENTS`, and waits for its end.
+[[nodiscard]] LvsdOutput run_lvsd(std::vector<std::string> arguments);
 
 }  // namespace lvs::ctl

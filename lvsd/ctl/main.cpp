@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // lvsctl: shows and changes the state of a running lvsd. Tables of commands (command.hpp) define the command line.
+#include <algorithm>
 #include <map>
 #include <vector>
 
 #include "lvsd/ctl/command.hpp"
+#include "lvsd/ctl/outcome.hpp"
 
 namespace {
 
@@ -72,16 +74,36 @@ int run(Frame& frame) {
     return frame.chosen->run(frame.context);
 }
 
+// CLI11 calls an unknown command a missing one.
+int report_usage(const Frame& frame, const CLI::ParseError& error) {
+    const auto unknown = frame.app.remaining();
+    const bool is_unknown = frame.app.get_subcommands().empty() && !unknown.empty() && !unknown[0].starts_with('-');
+    return ctl::report_failure(
+        (is_unknown ? "there is no command " + unknown[0] : error.what()) + "\nRun with --help for more information.",
+        ctl::kUsage);
+}
+
+int parse_and_run(Frame& frame, std::span<char*> words) {
+    try {
+        frame.app.parse(static_cast<int>(words.size()), words.data());
+        return run(frame);
+    } catch (const CLI::Success& help) {
+        return frame.app.exit(help);
+    } catch (const CLI::ParseError& error) {
+        frame.context.json = std::ranges::count(words, std::string_view("--json")) != 0;
+        return report_usage(frame, error);
+    } catch (const std::exception& error) {  // Boost.JSON throws if an answer lacks a member
+        return ctl::report_failure(std::string(error.what()) +
+                                   "\nlvsd and lvsctl may have different versions: run lvsctl version.");
+    }
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
     Frame frame;
     declare_common(frame);
     declare_commands(frame);
-    try {
-        frame.app.parse(argc, argv);
-    } catch (const CLI::ParseError& error) {
-        return frame.app.exit(error) == 0 ? ctl::kDone : ctl::kUsage;
-    }
-    return run(frame);
+    const int status = parse_and_run(frame, {argv, static_cast<std::size_t>(argc)});
+    return frame.context.json && ctl::print(ctl::outcome_json()) != 0 ? ctl::kFailed : status;
 }

@@ -9,6 +9,7 @@
 
 #include "lvsd/ctl/command.hpp"
 #include "lvsd/ctl/lists.hpp"
+#include "lvsd/ctl/outcome.hpp"
 #include "lvsd/ctl/patterns.hpp"
 #include "lvsd/ctl/watch.hpp"
 
@@ -28,7 +29,7 @@ public:
         if (!name_.empty()) return show_named(context);
         if (context.json) {
             const auto json = fetch_description(context.source);
-            return json ? print(*json + '\n') : report_error(json.error());
+            return json ? report_json(*json) : report_error(json.error());
         }
         if (all_) {
             const auto snapshot = fetch_snapshot(context);
@@ -71,14 +72,10 @@ private:
             text += (text.empty() ? "" : "\n") + render_service(service, view);
             names.insert(service.name);
         }
-        if (names.empty()) {
-            fmt::print(
-                stderr,
-                "lvsctl: there is no virtual service or router {}; lvsctl services and lvsctl routers list them\n",
-                printable(name_));
-            return kFailed;
-        }
-        if (context.json) return print(to_json(*overview) + '\n');
+        if (names.empty())
+            return report_failure(fmt::format(
+                "there is no virtual service or router {}; lvsctl services and lvsctl routers list them", name_));
+        if (context.json) return report_json(to_json(*overview));
         const auto events = past_events(context.source, kEvents);
         return events ? print_paged(text + last_events_text(*events, names, view), context.use_pager)
                       : report_error(events.error());
@@ -94,7 +91,7 @@ public:
     int run(const Context& context) override {
         const auto snapshot = fetch_snapshot(context);
         if (!snapshot) return kFailed;
-        if (context.json) return print(json(*snapshot) + '\n');
+        if (context.json) return report_json(json(*snapshot));
         return print_paged(table(*snapshot, view_of_terminal()), context.use_pager);
     }
 
@@ -195,8 +192,8 @@ public:
         const auto json = fetch_description(context.source);
         const auto snapshot = json ? state::parse_json(*json) : std::unexpected(json.error());
         if (context.json)
-            return print(fmt::format("{{\"lvsctl\":\"{}\",\"lvsd\":{}}}\n", LVSD_VERSION,
-                                     snapshot ? state::json_text(snapshot->daemon.version) : "null"));
+            return report_json(fmt::format("{{\"lvsctl\":\"{}\",\"lvsd\":{}}}", LVSD_VERSION,
+                                           snapshot ? state::json_text(snapshot->daemon.version) : "null"));
         return print(fmt::format("lvsctl {}\n{}\n", LVSD_VERSION,
                                  snapshot ? "lvsd " + printable(snapshot->daemon.version) : "lvsd not reachable"));
     }
@@ -218,21 +215,6 @@ std::span<const CommandRow> show_commands() {
     return kShow;
 }
 
-int report_error(const Error& error) {
-    if (error.code == std::errc::operation_canceled) {  // the words of lvsd or its warden
-        fmt::print(stderr, "lvsctl: {}\n", printable_lines(error.context));
-        return kFailed;
-    }
-    fmt::print(stderr, "lvsctl: cannot reach lvsd: {}\n", printable(to_string(error)));
-    if (error.code == std::errc::permission_denied)
-        fmt::print(stderr, "Every user may read the state: the private socket should have mode 0666.\n");
-    else
-        fmt::print(stderr,
-                   "Is it running? Try: systemctl status lvsd; journalctl -u lvsd. "
-                   "If lvsd uses another socket: lvsctl --socket PATH. Over the system bus: lvsctl --system.\n");
-    return kFailed;
-}
-
 std::optional<state::Snapshot> fetch_snapshot(const Context& context) {
     const auto json = fetch_description(context.source);
     if (!json) {
@@ -241,8 +223,7 @@ std::optional<state::Snapshot> fetch_snapshot(const Context& context) {
     }
     auto snapshot = state::parse_json(*json);
     if (snapshot) return std::move(*snapshot);
-    fmt::print(stderr, "lvsctl: {}\nlvsd and lvsctl may have different versions: run lvsctl version.\n",
-               printable(to_string(snapshot.error())));
+    report_failure(to_string(snapshot.error()) + "\nlvsd and lvsctl may have different versions: run lvsctl version.");
     return std::nullopt;
 }
 

@@ -4,9 +4,11 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <boost/json.hpp>
 #include <thread>
 
 #include "lvsd/ctl/command.hpp"
+#include "lvsd/ctl/outcome.hpp"
 #include "lvsd/runtime/clock.hpp"
 
 namespace lvs::ctl {
@@ -68,15 +70,19 @@ public:
         const auto before = fetch_snapshot(context);
         if (!before) return kFailed;
         const auto routers = mastered_in(*before);
-        if (routers.empty()) return print("This director is not master.\n");
+        report_json(boost::json::serialize(
+            boost::json::object{{"routers", boost::json::array(routers.begin(), routers.end())}}));
+        report_changed(false);
+        if (routers.empty()) return say(context, "This director is not master.");
         if (before->cluster.peers.empty()) return refuse("no other director is known", kAlone);
         if (const auto obstacle = obstacle_in(*before); !obstacle.empty()) return refuse(obstacle, kFailed);
         warn_of_losses(*before);
         for (const auto& router : routers) {
-            print(printable(fmt::format("Handing over {}...", router)) + '\n');
+            say(context, fmt::format("Handing over {}...", router));
             // With the first router, lvsd verifies that the connections of all routers have arrived.
             const std::string action = &router == routers.data() ? "hand-over" : "failover";
             const auto answer = ask(context.source, {"OverrideRouter", {router, action}, kTellingUs});
+            report_changed(answer || &router != routers.data());
             if (answer) continue;
             const int status = report_error(answer.error());
             for (const auto& done : std::ranges::subrange(routers.data(), &router))
@@ -88,20 +94,22 @@ public:
     }
 
 private:
+    static int say(const Context& context, const std::string& line) {
+        return context.json ? kDone : print(printable(line) + '\n');
+    }
+
     static int refuse(const std::string& why, int status) {
-        fmt::print(stderr, "lvsctl: this director stays master: {}\n", printable(why));
-        return status;
+        return report_failure("this director stays master: " + printable(why), status);
     }
 
     int wait(const Context& context, const std::vector<std::string>& routers) const {
         for (const auto end = monotonic_now() + *parse_duration(timeout_); monotonic_now() < end;) {
             const auto snapshot = fetch_snapshot(context);
             if (!snapshot) return kFailed;
-            if (follow_others(*snapshot, routers)) return print("Another director is master now.\n");
+            if (follow_others(*snapshot, routers)) return say(context, "Another director is master now.");
             std::this_thread::sleep_for(std::chrono::milliseconds(100));
         }
-        fmt::print(stderr, "lvsctl: no other director became master within {}; see lvsctl routers\n", timeout_);
-        return kFailed;
+        return report_failure(fmt::format("no other director became master within {}; see lvsctl routers", timeout_));
     }
 
     std::string timeout_ = "30s";

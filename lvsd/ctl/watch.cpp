@@ -12,6 +12,7 @@
 
 #include "lvsd/ctl/bus.hpp"
 #include "lvsd/ctl/command.hpp"
+#include "lvsd/ctl/outcome.hpp"
 
 namespace lvs::ctl {
 namespace {
@@ -134,10 +135,7 @@ private:
     int follow(Connection& connection) {
         while (!output_lost_) {
             const auto signal = connection.wait_signal();
-            if (!signal) {
-                fmt::print(stderr, "lvsctl: lost the connection to lvsd: {}\n", printable(to_string(signal.error())));
-                return kFailed;
-            }
+            if (!signal) return report_failure("lost the connection to lvsd: " + to_string(signal.error()));
             WatchedEvent event;
             if (parse_event(signal->get(), event) < 0) continue;  // a newer lvsd may send events in another format
             if (event.event.sequence > seen_ + 1)

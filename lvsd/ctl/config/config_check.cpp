@@ -1,15 +1,48 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // lvsctl config check and lvsctl import: lvsd does the work (lvsd_program.hpp).
+#include <fmt/core.h>
+
 #include <array>
+#include <boost/json.hpp>
+#include <sstream>
 #include <vector>
 
 #include "lvsd/ctl/command.hpp"
 #include "lvsd/ctl/config/config_new.hpp"
 #include "lvsd/ctl/lvsd_program.hpp"
+#include "lvsd/ctl/outcome.hpp"
 
 namespace lvs::ctl {
 namespace {
+
+int report_failure_of(const LvsdOutput& lvsd) {
+    return report_failure(lvsd.err.empty() ? "lvsd gave no answer" : lvsd.err);
+}
+
+int check_as_json(std::vector<std::string> arguments) {
+    arguments.emplace_back("--json");
+    const auto lvsd = run_lvsd(std::move(arguments));
+    if (lvsd.out.empty() || lvsd.status < 0) return report_failure_of(lvsd);
+    report_json(lvsd.out);
+    if (lvsd.status == 0) return kDone;
+    const auto report = boost::json::parse(lvsd.out);
+    const auto& first = report.at(report.at("valid").as_bool() ? "warnings" : "diagnostics").at(0);
+    const auto line = first.at("line") == 0 ? "" : ':' + boost::json::serialize(first.at("line"));
+    return report_failure(
+        fmt::format("{}{}: {}", first.at("file").as_string().c_str(), line, first.at("message").as_string().c_str()));
+}
+
+int import_as_json(std::vector<std::string> arguments) {
+    const auto lvsd = run_lvsd(std::move(arguments));
+    if (lvsd.out.empty() || lvsd.status < 0) return report_failure_of(lvsd);
+    boost::json::array remarks;
+    std::istringstream lines(state::to_utf8(lvsd.err));
+    for (std::string line; std::getline(lines, line);)
+        remarks.emplace_back(line);
+    report_json(boost::json::serialize(boost::json::object{{"toml", state::to_utf8(lvsd.out)}, {"remarks", remarks}}));
+    return lvsd.status;
+}
 
 class ConfigCheck : public Command {
 public:
@@ -20,9 +53,8 @@ public:
     }
     int run(const Context& context) override {
         std::vector<std::string> arguments{"--check", "--config", file_};
-        if (context.json) arguments.emplace_back("--json");
         if (strict_) arguments.emplace_back("--strict");
-        return become_lvsd(std::move(arguments));
+        return context.json ? check_as_json(std::move(arguments)) : become_lvsd(std::move(arguments));
     }
 
 private:
@@ -44,12 +76,12 @@ public:
             "Exit status: 0 same meaning, 1 the file cannot be imported, 2 there is something to look at, or wrong "
             "usage.");
     }
-    int run(const Context& /*context*/) override {
+    int run(const Context& context) override {
         std::vector<std::string> arguments;
         for (const auto& file : files_)
             arguments.insert(arguments.end(), {"--import", file});
         if (!host_.empty()) arguments.insert(arguments.end(), {"--import-host", host_});
-        return become_lvsd(std::move(arguments));
+        return context.json ? import_as_json(std::move(arguments)) : become_lvsd(std::move(arguments));
     }
 
 private:

@@ -10,9 +10,12 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
 #include <iostream>
+#include <sstream>
 
 #include "lvsd/ctl/lvsd_program.hpp"
+#include "lvsd/ctl/outcome.hpp"
 
 namespace lvs::ctl {
 namespace {
@@ -33,8 +36,7 @@ bool ask(const std::string& question, const std::string& usual, std::string& ans
 }
 
 int fail_with(const std::string& what) {
-    fmt::print(stderr, "lvsctl: {}: {}\n", what, std::strerror(errno));
-    return kFailed;
+    return report_failure(fmt::format("{}: {}", what, std::strerror(errno)));
 }
 
 // On a terminal a wrong answer is asked for again. A pipe has no second answer.
@@ -42,13 +44,17 @@ bool ask_all(Answers& answers) {
     for (int number = 1; number <= kQuestions; ++number) {
         std::string answer;
         if (!ask(question(answers, number), usual_answer(answers, number), answer)) {
-            fmt::print(stderr, "\nlvsctl: the answer to question {} is missing, nothing was written\n", number);
+            fmt::print(stderr, "\n");
+            report_failure(fmt::format("the answer to question {} is missing, nothing was written", number));
             return false;
         }
         const auto wrong = take_answer(answers, number, answer);
         if (wrong.empty()) continue;
+        if (::isatty(STDIN_FILENO) == 0) {
+            report_failure(wrong);
+            return false;
+        }
         fmt::print(stderr, "lvsctl: {}\n", wrong);
-        if (::isatty(STDIN_FILENO) == 0) return false;
         --number;
     }
     return true;
@@ -80,10 +86,9 @@ int write_checked(const std::string& path, const std::string& text, bool replace
     const auto fresh = fmt::format("{}.new.{}", path, ::getpid());
     int result = create_file(fresh, text, 0644);
     if (result != kDone) return result;
-    if (run_lvsd({"--check", "--config", fresh}) != 0) {
-        fmt::print(stderr, "lvsctl: lvsd does not accept these answers, nothing was written\n");
-        result = kFailed;
-    }
+    const auto checked = run_lvsd({"--check", "--config", fresh});
+    if (!checked.err.empty()) fmt::print(stderr, "{}\n", checked.err);
+    if (checked.status != 0) result = report_failure("lvsd does not accept these answers, nothing was written");
     // link() fails if the file appeared meanwhile.
     const auto move = [&] {
         return replaces ? ::rename(fresh.c_str(), path.c_str()) : ::link(fresh.c_str(), path.c_str());
@@ -103,26 +108,31 @@ void ConfigNew::declare(CLI::App& app) {
         "yes.\nExit status: 0 written, 1 nothing was written, 2 wrong usage. This works without a running lvsd.");
 }
 
-int ConfigNew::run(const Context& /*context*/) {
+int ConfigNew::run(const Context& context) {
     const bool exists = ::access(file_.c_str(), F_OK) == 0;
     if (exists) fmt::print(stderr, "{} exists. You are asked before it is replaced.\n", file_);
     Answers answers;
     answers.interface = first_interface();
     if (!ask_all(answers)) return kFailed;
     std::string answer;
-    if (exists && (!ask(fmt::format("Replace {} (yes or no)?", file_), "no", answer) || answer != "yes")) {
-        fmt::print(stderr, "lvsctl: {} is as it was\n", file_);
-        return kFailed;
-    }
+    if (exists && (!ask(fmt::format("Replace {} (yes or no)?", file_), "no", answer) || answer != "yes"))
+        return report_failure(file_ + " is as it was");
     std::error_code ignored;  // lvsd refuses a path that is not absolute
     const auto key =
         std::filesystem::absolute(file_, ignored).replace_filename("cluster.key").lexically_normal().string();
     const bool has_key = ::access(key.c_str(), F_OK) == 0;
     if (!has_key && create_key(key) != kDone) return kFailed;
-    if (write_checked(file_, first_config(answers, key), exists) != kDone) {
+    const auto text = first_config(answers, key);
+    std::ostringstream former;
+    former << std::ifstream(file_).rdbuf();
+    if (write_checked(file_, text, exists) != kDone) {
         if (!has_key) ::unlink(key.c_str());
         return kFailed;
     }
+    report_changed(!has_key || former.str() != text);
+    if (context.json)
+        return report_json(fmt::format(R"({{"file":{},"key_file":{},"new_key":{}}})", state::json_text(file_),
+                                       state::json_text(key), !has_key));
     fmt::print("{}: written; lvsd accepts it\n", file_);
     fmt::print("{}: {}; both directors need the same key, so copy this file from one to the other\n", key,
                has_key ? "exists" : "written");

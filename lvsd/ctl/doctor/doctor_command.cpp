@@ -12,6 +12,7 @@
 #include "lvsd/ctl/command.hpp"
 #include "lvsd/ctl/doctor/doctor.hpp"
 #include "lvsd/ctl/lvsd_program.hpp"
+#include "lvsd/ctl/outcome.hpp"
 
 namespace lvs::ctl {
 namespace {
@@ -60,7 +61,7 @@ public:
         }
         const auto findings = diagnose(facts);
         if (::geteuid() != 0) fmt::print(stderr, "lvsctl: only root can read the firewall, so it was not checked\n");
-        const int printed = context.json ? print(findings_json(findings))
+        const int printed = context.json ? report_json(findings_json(findings))
                                          : print_paged(findings_text(findings, view_of_terminal()), context.use_pager);
         return printed != 0 ? kFailed : findings.empty() ? kDone : kFindings;
     }
@@ -76,11 +77,11 @@ private:
 
     // An empty `director` is the host name.
     static bool check_file(CheckedFile& file, const std::string& director) {
-        const auto output = output_of_lvsd({"--check", "--json", "--config", file.path, "--name", director});
+        const auto output = run_lvsd({"--check", "--json", "--config", file.path, "--name", director});
         boost::system::error_code error;
-        const auto report = json::parse(output, error);
+        const auto report = json::parse(output.out, error);
         if (error || !report.is_object()) {
-            fmt::print(stderr, "lvsctl: lvsd --check gave no answer\n");
+            report_failure("lvsd --check gave no answer" + (output.err.empty() ? "" : ": " + output.err));
             return false;
         }
         file.errors = remarks_of(report, "diagnostics");

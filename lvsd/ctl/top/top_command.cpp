@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // lvsctl top: the terminal for top.hpp, by ncurses.
-#include <fmt/core.h>
 #include <langinfo.h>
 #include <poll.h>
 #include <unistd.h>
@@ -10,6 +9,7 @@
 #include <clocale>
 
 #include "lvsd/ctl/command.hpp"
+#include "lvsd/ctl/outcome.hpp"
 #include "lvsd/ctl/top/top.hpp"
 
 #define NCURSES_NOMACROS  // they would replace move(), erase() and clear()
@@ -91,18 +91,20 @@ public:
     void declare(CLI::App& app) override {
         app.footer(
             "Keys: arrows select, Enter opens a service, / filters, s sorts, q quits.\nIn a service: d drains a server "
-            "and e enables it, each after a question; Esc goes back.");
+            "and e enables it, each after a question; Esc goes back.\n--json prints all services once, the busiest "
+            "first.");
     }
 
     int run(const Context& context) override {
-        std::setlocale(LC_CTYPE, "");
-        const bool is_terminal = !context.json && ::isatty(STDIN_FILENO) == 1 && ::isatty(STDOUT_FILENO) == 1;
-        auto* terminal = is_terminal ? newterm(nullptr, stdout, stdin) : nullptr;
-        if (terminal == nullptr) {
-            fmt::print(stderr,
-                       "lvsctl: top needs a terminal that TERM names (ssh -t); programs use lvsctl services --json\n");
-            return kUsage;
+        if (context.json) {
+            const auto all = fetch_overview(context.source, {"", state::Order::connections, 0, UINT32_MAX, false});
+            return all ? report_json(to_json(*all)) : report_error(all.error());
         }
+        std::setlocale(LC_CTYPE, "");
+        const bool is_terminal = ::isatty(STDIN_FILENO) == 1 && ::isatty(STDOUT_FILENO) == 1;
+        auto* terminal = is_terminal ? newterm(nullptr, stdout, stdin) : nullptr;
+        if (terminal == nullptr)
+            return report_failure("top needs a terminal that TERM names (ssh -t); programs use --json", kUsage);
         prepare_terminal(view_of_terminal().color);
         Top top(std::string_view(::nl_langinfo(CODESET)) == "UTF-8");
         top.resize(static_cast<std::size_t>(COLS), static_cast<std::size_t>(LINES));

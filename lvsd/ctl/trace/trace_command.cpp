@@ -11,6 +11,7 @@
 #include <iterator>
 
 #include "lvsd/ctl/command.hpp"
+#include "lvsd/ctl/outcome.hpp"
 #include "lvsd/ctl/trace/packets.hpp"
 #include "lvsd/ctl/trace/trace.hpp"
 
@@ -42,13 +43,11 @@ public:
     int run(const Context& context) override {
         if (const auto url = parse_url(client_); url && !watch_) return follow_url(context, *url);
         const auto client = parse_client(client_);
-        if (!client) {
-            fmt::print(stderr,
-                       "lvsctl: {} is no client, expected an address such as 203.0.113.7 or 203.0.113.7:40000, or "
-                       "without --watch a URL\n",
-                       printable(client_));
-            return kUsage;
-        }
+        if (!client)
+            return report_failure(client_ +
+                                      " is no client, expected an address such as 203.0.113.7 or "
+                                      "203.0.113.7:40000, or without --watch a URL",
+                                  kUsage);
         const auto snapshot = fetch_snapshot(context);
         if (!snapshot) return kFailed;
         const auto* service = find_service(*snapshot);
@@ -56,15 +55,13 @@ public:
         warn_if_backup(*snapshot, *service);
         if (watch_) return follow(context, *client, *service);
         std::ifstream table("/proc/net/ip_vs");
-        if (!table && service->forward != "proxy") {
-            fmt::print(stderr, "lvsctl: cannot read /proc/net/ip_vs: {}; run this as root on a director with IPVS\n",
-                       std::strerror(errno));
-            return kFailed;
-        }
+        if (!table && service->forward != "proxy")
+            return report_failure(fmt::format(
+                "cannot read /proc/net/ip_vs: {}; run this as root on a director with IPVS", std::strerror(errno)));
         const std::string text{std::istreambuf_iterator<char>(table), {}};
         const auto traced =
             trace(*client, *service, {parse_entry(text, *service), read_connections(*client), expires_quiescent()});
-        return print(context.json ? trace_json(traced) : trace_text(*client, *service, traced)) == 0 ? kDone : kFailed;
+        return context.json ? report_json(trace_json(traced)) : print(trace_text(*client, *service, traced));
     }
 
 private:
@@ -84,13 +81,15 @@ private:
             if (service.routes.empty() ||
                 (service_.empty() ? service.address->port != url.port : service.name != service_))
                 continue;
+            if (context.json && !out.empty())
+                return report_failure(
+                    fmt::format("several services have the port {}; with --json, name one", url.port));
             const auto traced = trace(url, service, read);
             out += context.json ? trace_json(traced) : trace_text(url, service, traced);
         }
-        if (!out.empty()) return print(out);
-        fmt::print(stderr, "lvsctl: no service with routes has the {}; lvsctl services lists them\n",
-                   service_.empty() ? fmt::format("port {}", url.port) : "name " + printable(service_));
-        return kFailed;
+        if (!out.empty()) return context.json ? report_json(out) : print(out);
+        return report_failure(fmt::format("no service with routes has the {}; lvsctl services lists them",
+                                          service_.empty() ? fmt::format("port {}", url.port) : "name " + service_));
     }
 
     int follow(const Context& context, const Client& client, const state::Service& service) const {
@@ -99,9 +98,8 @@ private:
                    printable(service.name));
         const auto done = capture(client.address, std::chrono::seconds(seconds_),
                                   [&packet_trace](const CapturedPacket& each) { packet_trace.add(each); });
-        if (done) return print(context.json ? packet_trace.json() : packet_trace.text(view_of_terminal()));
-        fmt::print(stderr, "lvsctl: cannot {}; run this as root\n", to_string(done.error()));
-        return kFailed;
+        if (!done) return report_failure(fmt::format("cannot {}; run this as root", to_string(done.error())));
+        return context.json ? report_json(packet_trace.json()) : print(packet_trace.text(view_of_terminal()));
     }
 
     const state::Service* find_service(const state::Snapshot& snapshot) const {
@@ -115,8 +113,8 @@ private:
                 on_all_addresses = &each;
         }
         if (on_all_addresses != nullptr) return on_all_addresses;
-        fmt::print(stderr, "lvsctl: {}; lvsctl services lists them\n",
-                   service_.empty() ? "name a virtual service" : "there is no virtual service " + printable(service_));
+        report_failure((service_.empty() ? "name a virtual service" : "there is no virtual service " + service_) +
+                       "; lvsctl services lists them");
         return nullptr;
     }
 

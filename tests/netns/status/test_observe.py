@@ -82,7 +82,9 @@ def test_watch_follows_and_ends_with_lvsd(node):
     director.stop()
     watch.popen.wait(timeout=DEADLINE)
     assert watch.popen.returncode == 1
-    shown = [json.loads(line)["sequence"] for line in watch.output().splitlines() if line.startswith("{")]
+    *events, last = [json.loads(line) for line in watch.output().splitlines() if line.startswith("{")]
+    assert "lost the connection" in last["error"]
+    shown = [event["sequence"] for event in events]
     assert shown == list(range(shown[0], shown[0] + len(shown))), "no event is missing and none comes twice"
     assert '"event":"stop"' in watch.output()
 

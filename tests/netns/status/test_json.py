@@ -1,0 +1,162 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""lvsctl --json: one document, `error` in every failure, and `changed` (lvsd/dbus/api.md, "The JSON of lvsctl")."""
+
+import json
+import re
+import subprocess
+
+import pytest
+
+from labkit import topology
+from labkit.director import Member, wait_connected
+from labkit.waiting import wait_for
+
+NETWORK = topology.dr(directors=2, servers=0, clients=0)
+SERVER, ADDED = "web/127.0.0.1:9", "web/127.0.0.1:11"
+CONFIG = f"""
+[virtual_router.web]
+interface = "eth0"
+vrid = 51
+advert_interval = "250ms"
+addresses = ["{NETWORK.vip}/24"]
+preferred = "d1"
+[announce]
+table = 100
+leave_timeout = "1s"
+[virtual_service.web]
+address = "{NETWORK.vip}:80"
+routes = [{{ servers = ["127.0.0.1:9", "127.0.0.1:10"] }}]
+"""
+# Every command, with its arguments.
+READS = {"status": "", "top": "", "services": "", "servers": "", "routers": "", "checks": "", "certificates": "", "version": "",
+         "trace": "http://example.org/", "doctor": "", "watch": "--no-follow --last 1", "plan": "", "history": "", "cluster": "",
+         "config check": "lvsd.toml", "import": "table"}
+CHANGES = {"apply": "", "confirm": "", "rollback": "", "drain": SERVER, "undrain": SERVER, "enable": SERVER, "disable": SERVER,
+           "maintenance": SERVER, "weight": f"{SERVER} 5", "server add": ADDED, "server remove": ADDED, "failover": "", "hold": "",
+           "release": "", "leave": "--force", "join": "", "switchover": "", "cluster init": "", "cluster join": "none token",
+           "cluster remove": "none", "cluster rekey": "", "config new": "new.toml"}
+WITHOUT_LVSD = {"version", "doctor", "config check", "config new", "import"}
+
+
+def commands(*group) -> set[str]:
+    """The commands that --help lists. A group counts if it has options of its own."""
+    shown = subprocess.run(["lvsctl", *group, "--help"], text=True, capture_output=True, check=True).stdout
+    names = re.findall(r"^  ([a-z][a-z-]*) ", shown.partition("Subcommands:")[2], re.MULTILINE)
+    own = {" ".join(group)} if group and (not names or "--json" in shown) else set()
+    return own.union(*(commands(*group, name) for name in names))
+
+
+def run(director, line, answers=""):
+    """The exit status and the only document."""
+    done = subprocess.run(["lvsctl", "--socket", director.socket, *line.split(), "--json"], input=answers, text=True,
+                          capture_output=True, cwd=director.node.directory, timeout=60)
+    assert done.stdout.count("\n") == 1, (line, done.stdout, done.stderr)
+    return done.returncode, json.loads(done.stdout)
+
+
+def failure(director, line, status=1) -> str:
+    got, document = run(director, line)
+    assert got == status and document["changed"] is False, (line, got, document)
+    return document["error"]
+
+
+def changed(director, line, answers="") -> bool:
+    status, document = run(director, line, answers)
+    assert status == 0 and "error" not in document, (line, document)
+    return document["changed"]
+
+
+def assert_changes_once(director, *lines):
+    for line in lines:
+        assert [changed(director, line), changed(director, line)] == [True, False], line
+
+
+@pytest.fixture
+def cluster(make_cluster):
+    return make_cluster(NETWORK)
+
+
+@pytest.fixture
+def director(cluster):
+    director = Member(cluster["d1"], CONFIG).start()
+    director.wait_routers("master")
+    return director
+
+
+def test_every_command_prints_one_document(director):
+    assert commands() == READS.keys() | CHANGES.keys()
+    (director.node.directory / "table").write_text("-A -t 192.0.2.1:80 -s rr\n-a -t 192.0.2.1:80 -r 10.0.0.1:80 -m -w 1\n")
+    for name, arguments in READS.items():
+        status, document = run(director, f"{name} {arguments}")
+        assert status in (0, 2) and "error" not in document and "changed" not in document, (name, document)
+    assert "10.0.0.1" in run(director, "import table")[1]["toml"]
+    for name, arguments in CHANGES.items():
+        status, document = run(director, f"{name} {arguments}")
+        assert isinstance(document["changed"], bool) and ("error" in document) == (status != 0), (name, document)
+
+
+def test_every_command_reports_wrong_usage_and_a_missing_lvsd(cluster):
+    stopped = Member(cluster["d1"], CONFIG)
+    for name in commands():
+        line = f"{name} {(READS | CHANGES)[name]}"
+        assert "--wrong" in failure(stopped, f"{line} --wrong", 2)
+        assert name in WITHOUT_LVSD or "cannot reach lvsd" in failure(stopped, line)
+    assert "there is no command drian" in failure(stopped, "drian", 2)
+    assert "SERVER is required" in failure(stopped, "drain", 2)
+    assert "invalid WEIGHT" in failure(stopped, f"weight {SERVER} heavy", 2)
+    assert "is no client" in failure(stopped, "trace nobody", 2)
+    assert "missing.conf" in failure(stopped, "import missing.conf")
+    assert "missing.toml" in failure(stopped, "config check missing.toml")
+    assert "question 1 is missing" in failure(stopped, "config new new.toml")
+
+
+def test_a_refusal_has_its_reason(director):
+    for line in ("status nix", "drain nix", "hold nix", "trace 192.0.2.200 nix", "plan nix", "server add nix/127.0.0.1:9"):
+        assert "nix" in failure(director, line)
+    assert "no other director is known" in failure(director, "switchover", 3)
+    director.config.write_text(CONFIG.replace("51", "300"))
+    assert "lvsd.toml:4:" in failure(director, "apply")
+    assert "lvsd.toml:4:" in failure(director, "config check lvsd.toml")
+
+
+def test_the_last_line_of_a_stream_has_the_error(director):
+    with subprocess.Popen(["lvsctl", "--socket", director.socket, "watch", "--json"], stdout=subprocess.PIPE, text=True) as watch:
+        assert "sequence" in json.loads(watch.stdout.readline())
+        director.stop()
+        assert "lvsd" in [json.loads(line) for line in watch.stdout][-1]["error"]
+    assert watch.returncode == 1
+
+
+def test_a_repeated_command_changes_nothing(director):
+    assert_changes_once(director, f"drain {SERVER} --wait --timeout 1h")
+    assert not changed(director, f"drain {SERVER} --timeout 2h"), "it is drained"
+    assert_changes_once(director, f"drain {SERVER} --reason deploy", f"undrain {SERVER}", "maintenance 127.0.0.1", "disable 127.0.0.1",
+                        f"enable {SERVER}", "enable 127.0.0.1", f"weight {SERVER} 5", f"weight {SERVER} 6", f"weight {SERVER} reset",
+                        f"server add {ADDED}", f"server add {ADDED} --weight 3", "leave --force", "join", "hold", "release")
+    assert changed(director, f"disable {SERVER} --for 1h") and changed(director, f"disable {SERVER} --for 2h")
+    assert changed(director, f"server remove {ADDED}")
+    assert "there is no server" in failure(director, f"server remove {ADDED}")
+    director.config.write_text(CONFIG.replace(":10", ":12"))
+    assert_changes_once(director, "apply", "rollback 1")
+    answers = "192.0.2.10/24\nlo\nyes\n10.0.0.11\n80\nyes\n"
+    assert [changed(director, "config new new.toml", answers) for _ in range(2)] == [True, False]
+
+
+def test_a_repeated_command_changes_nothing_in_a_cluster(cluster, director):
+    other = Member(cluster["d2"], "").start()
+    invitation = director.json("cluster", "init")
+    assert invitation["changed"] and changed(other, f"cluster join {invitation['address']} {invitation['token']}")
+    wait_connected([director, other])
+    assert_changes_once(director, f"drain {SERVER} --local", f"drain {SERVER}")
+    assert not changed(other, f"drain {SERVER}")
+    assert_changes_once(other, f"undrain {SERVER}")
+    director.config.write_text(CONFIG + "# only the files change\n")
+    assert_changes_once(director, "apply")
+    assert changed(director, "apply --confirm 1h") and changed(director, "confirm")
+    assert "no configuration waits" in failure(director, "confirm")
+    wait_for(lambda: any(peer["ready"] for peer in director.status()["cluster"]["peers"]), 20, "d2 can take over")
+    assert_changes_once(director, "switchover", "release")
+    director.wait_routers("master")
+    assert_changes_once(director, "failover")
+    assert changed(director, "cluster rekey") and changed(director, "cluster remove d2")
+    assert "no other member" in failure(director, "cluster remove d2")
