@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The commands plan, apply, confirm, history and rollback.
+// The commands plan, apply, reload, confirm, history and rollback.
 #include <fmt/core.h>
 
 #include <cstdlib>
@@ -141,6 +141,17 @@ private:
     bool force_ = false;
 };
 
+struct Reload : RolloutCommand {
+    void declare(CLI::App& app) override {
+        app.footer(
+            "This is the same as systemctl reload lvsd, but it shows the changes or the errors. It writes no file. "
+            "lvsctl apply changes all directors, and has --force.");
+    }
+    int run(const Context& context) override {
+        return report(context, ask_patiently(context.source, {"Reload"}, "the plan and the new checks"));
+    }
+};
+
 class Rollback : public RolloutCommand {
 public:
     void declare(CLI::App& app) override {
@@ -206,6 +217,7 @@ struct History : Command {
 constexpr std::array kApply{
     CommandRow{"plan", "show what a configuration file would change", make_command<Plan>},
     CommandRow{"apply", "apply a configuration file on all directors", make_command<Apply>},
+    CommandRow{"reload", "load the configuration file again, only on this director", make_command<Reload>},
     CommandRow{"confirm", "end the waiting of `apply --confirm`", make_command<Confirm>},
     CommandRow{"history", "list the last configurations", make_command<History>},
     CommandRow{"rollback", "return to a former configuration", make_command<Rollback>},

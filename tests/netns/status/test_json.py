@@ -34,7 +34,7 @@ READS = {"status": "", "top": "", "services": "", "servers": "", "routers": "", 
 CHANGES = {"apply": "", "confirm": "", "rollback": "", "drain": SERVER, "undrain": SERVER, "enable": SERVER, "disable": SERVER,
            "maintenance": SERVER, "weight": f"{SERVER} 5", "server add": ADDED, "server remove": ADDED, "failover": "", "hold": "",
            "release": "", "leave": "--force", "join": "", "switchover": "", "cluster init": "", "cluster join": "none token",
-           "cluster remove": "none", "cluster rekey": "", "config new": "new.toml"}
+           "cluster remove": "none", "cluster rekey": "", "config new": "new.toml", "reload": ""}
 WITHOUT_LVSD = {"version", "doctor", "config check", "config new", "import"}
 
 
@@ -116,6 +116,7 @@ def test_a_refusal_has_its_reason(director):
     assert "no other director is known" in failure(director, "switchover", 3)
     director.config.write_text(CONFIG.replace("51", "300"))
     assert "lvsd.toml:4:" in failure(director, "apply")
+    assert "lvsd.toml:4:" in failure(director, "reload")
     assert "lvsd.toml:4:" in failure(director, "config check lvsd.toml")
 
 
@@ -154,6 +155,9 @@ def test_a_repeated_command_changes_nothing_in_a_cluster(cluster, director):
     assert_changes_once(director, "apply")
     assert changed(director, "apply --confirm 1h") and changed(director, "confirm")
     assert "no configuration waits" in failure(director, "confirm")
+    director.config.write_text(CONFIG.replace(":10", ":12"))
+    assert_changes_once(director, "reload")
+    assert "127.0.0.1:12" in director.servers("web") and "127.0.0.1:12" not in other.servers("web")
     wait_for(lambda: any(peer["ready"] for peer in director.status()["cluster"]["peers"]), 20, "d2 can take over")
     assert_changes_once(director, "switchover", "release")
     director.wait_routers("master")
