@@ -5,7 +5,7 @@ pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 pkg_check_modules(NCURSES REQUIRED IMPORTED_TARGET ncursesw)
 
 lvs_library(lvs_ctl bus.cpp fetch.cpp terminal.cpp table.cpp cells.cpp status.cpp lists.cpp certificates.cpp watch_line.cpp doctor/doctor.cpp
-    trace/trace.cpp trace/trace_url.cpp trace/packets.cpp trace/capture.cpp top/top.cpp effects.cpp)
+    trace/trace.cpp trace/trace_url.cpp trace/packets.cpp trace/capture.cpp top/top.cpp top/panels.cpp effects.cpp)
 lvs_library(lvs_ctl_new config/first_config.cpp)
 target_link_libraries(lvs_ctl_new PUBLIC lvs_base)
 target_link_libraries(lvs_ctl PUBLIC lvs_ipvs lvs_state PRIVATE lvs_proxy_router PkgConfig::SYSTEMD)

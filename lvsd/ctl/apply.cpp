@@ -188,12 +188,6 @@ std::string local_time(state::WallTime time) {
     return {text.data(), std::strftime(text.data(), text.size(), "%F %T", ::localtime_r(&seconds, &parts))};
 }
 
-Cell state_of(const state::Revision& revision, state::WallTime now) {
-    if (revision.lapses == state::WallTime{}) return {revision.is_current ? "current" : "", Style::good};
-    if (!revision.is_current) return {"not confirmed", Style::dim};
-    return {"confirm within " + short_span(revision.lapses - now), Style::warn};
-}
-
 struct History : Command {
     void declare(CLI::App& app) override { app.footer("The newest is last. lvsctl rollback returns to one."); }
     int run(const Context& context) override {
@@ -208,7 +202,7 @@ struct History : Command {
                        {local_time(each.applied)},
                        {each.user.empty() ? "-" : each.user},
                        {each.director + (each.is_local && !overview->cluster.members.empty() ? " (only)" : "")},
-                       state_of(each, overview->taken),
+                       revision_cell(each, overview->taken),
                        {each.summary}});
         return print(table.render(view.color, view.width));
     }

@@ -152,13 +152,30 @@ std::string overrides_text(const Server& server, WallTime now) {
     return text.empty() ? "-" : text;
 }
 
-std::string curve_text(const std::vector<std::uint64_t>& rates, bool is_utf8) {
+std::string target_text(const state::HttpRoute& route) {
+    if (route.action == "respond") return fmt::format("status {}", route.respond);
+    if (route.action == "redirect") return "redirect";
+    if (route.action == "folder") return "webroot";
+    return fmt::format("{} server{}", route.servers.size(), route.servers.size() == 1 ? "" : "s");
+}
+
+Cell revision_cell(const state::Revision& revision, state::WallTime now) {
+    if (revision.lapses == state::WallTime{}) return {revision.is_current ? "current" : "", Style::good};
+    if (!revision.is_current) return {"not confirmed", Style::dim};
+    return {"confirm within " + short_span(revision.lapses - now), Style::warn};
+}
+
+const char* bar_text(std::size_t eighths, bool is_utf8) {
     constexpr std::array kBlocks{" ", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"},
         kSigns{" ", "_", ".", "-", "-", "=", "=", "#", "#"};
+    return (is_utf8 ? kBlocks : kSigns).at(eighths);
+}
+
+std::string curve_text(const std::vector<std::uint64_t>& rates, bool is_utf8) {
     std::string out;
     const auto most = rates.empty() ? 0 : std::ranges::max(rates);
     for (std::size_t i = 1; i < rates.size() && most != 0; i += 2)  // two steps for each bar
-        out += (is_utf8 ? kBlocks : kSigns).at((8 * std::max(rates[i - 1], rates[i]) + most - 1) / most);
+        out += bar_text((8 * std::max(rates[i - 1], rates[i]) + most - 1) / most, is_utf8);
     return out;
 }
 

@@ -35,6 +35,11 @@ template <class E>
 [[nodiscard]] std::string override_text(const state::Override& what, state::WallTime now);
 [[nodiscard]] std::string overrides_text(const state::Server& server, state::WallTime now);
 
+[[nodiscard]] std::string target_text(const state::HttpRoute& route);                    // "2 servers", "redirect"
+[[nodiscard]] Cell revision_cell(const state::Revision& revision, state::WallTime now);  // "current"
+
+// A bar of 0 to 8 eighths, as one character.
+[[nodiscard]] const char* bar_text(std::size_t eighths, bool is_utf8);
 // The rates of the last minute as bars, scaled to the greatest. `is_utf8`: the terminal has block characters.
 [[nodiscard]] std::string curve_text(const std::vector<std::uint64_t>& rates, bool is_utf8);
 

@@ -12,6 +12,7 @@
 //   cells         a value of the state as a cell                                pure
 //   status        the screens of `lvsctl status`                                pure
 //   top           the screen and the keys of `lvsctl top`                       pure
+//   panels        the parts of `lvsctl top` for a large terminal                pure
 //   packets       where the packets of a client end                             pure
 //   doctor        finds faults in the facts about a director                    pure
 //   trace         which server a client gets, and why                           pure

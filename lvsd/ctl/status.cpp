@@ -346,13 +346,8 @@ Table table_of_routes(const Service& service) {
         for (const auto& each : server.routes)
             by_route[each.route].emplace_back(&server, &each);
     for (const auto& route : service.routes) {
-        const auto to = route.action == "respond"    ? fmt::format("status {}", route.respond)
-                        : route.action == "redirect" ? "redirect"
-                        : route.action == "folder"
-                            ? "webroot"
-                            : fmt::format("{} server{}", route.servers.size(), route.servers.size() == 1 ? "" : "s");
         const auto [requests, errors, time] = response_cells(route.responses);
-        table.add({{route.name, Style::bold}, {to}, requests, errors, time, {}});
+        table.add({{route.name, Style::bold}, {target_text(route)}, requests, errors, time, {}});
         for (const auto& [server, each] : by_route[route.name]) {
             const auto cells = response_cells(each->responses);
             const auto note =

@@ -79,10 +79,11 @@ int parse_answer(sd_bus_message* m, Read& out) {
     return r;
 }
 
-Result<Read> read_after(const Connection& connection, std::uint64_t after, std::uint32_t max) {
-    const auto reply =
-        connection.call("ReadEvents", [&](sd_bus_message* m) { return sd_bus_message_append(m, "tu", after, max); });
-    if (!reply) return std::unexpected(reply.error());
+Result<Read> read_after(const Connection& connection, std::uint64_t after, std::uint32_t max,
+                        std::uint64_t deadline_us = Connection::kDeadlineUs) {
+    const auto reply = connection.request(
+        "ReadEvents", [&](sd_bus_message* m) { return sd_bus_message_append(m, "tu", after, max); }, deadline_us);
+    if (!reply) return std::unexpected(reply.error().error);
     Read out;
     const int r = parse_answer(reply->get(), out);
     if (r < 0) return fail_errno(-r, "answer of ReadEvents()");
@@ -167,12 +168,12 @@ constexpr std::array kWatch{
 
 }  // namespace
 
-Result<std::vector<WatchedEvent>> past_events(const Source& source, std::uint64_t count) {
+Result<std::vector<WatchedEvent>> past_events(const Source& source, std::uint64_t count, std::uint64_t deadline_us) {
     const auto connection = Connection::open(source);
     if (!connection) return std::unexpected(connection.error());
-    const auto begin = read_after(*connection, UINT64_MAX, 0);
+    const auto begin = read_after(*connection, UINT64_MAX, 0, deadline_us);
     if (!begin) return std::unexpected(begin.error());
-    auto read = read_after(*connection, begin->newest - std::min(begin->newest, count), kAtOnce);
+    auto read = read_after(*connection, begin->newest - std::min(begin->newest, count), kAtOnce, deadline_us);
     if (!read) return std::unexpected(read.error());
     return std::move(read->events);
 }

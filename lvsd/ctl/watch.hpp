@@ -23,11 +23,13 @@ struct WatchFilter {  // shell patterns; an empty member filters nothing
 };
 
 // The last events of lvsd, the oldest first. In watch.cpp.
-[[nodiscard]] Result<std::vector<WatchedEvent>> past_events(const Source& source, std::uint64_t count);
+[[nodiscard]] Result<std::vector<WatchedEvent>> past_events(const Source& source, std::uint64_t count,
+                                                            std::uint64_t deadline_us = MethodCall{}.deadline_us);
 [[nodiscard]] bool passes(const WatchFilter& filter, const WatchedEvent& watched);
 // "2026-11-22 15:04:05.123  42  warning  server-state  10.0.0.7:80 is down (up, connection refused)
 //                           service=web"
 [[nodiscard]] std::string watch_line(const WatchedEvent& watched, const View& view);
+[[nodiscard]] Cell event_cell(const events::Event& event);  // as a sentence
 // The last few events of the services and virtual routers with these names, as sentences.
 [[nodiscard]] std::string last_events_text(const std::vector<WatchedEvent>& events, const std::set<std::string>& names,
                                            const View& view);

@@ -56,6 +56,10 @@ std::string watch_line(const WatchedEvent& watched, const View& view) {
                        paint(extra, Style::dim, view.color));
 }
 
+Cell event_cell(const events::Event& event) {
+    return {sentence(event.message, events::log_fields(event)), style_of(event.level)};
+}
+
 std::string last_events_text(const std::vector<WatchedEvent>& events, const std::set<std::string>& names,
                              const View& view) {
     constexpr std::size_t kMost = 10;
@@ -68,8 +72,7 @@ std::string last_events_text(const std::vector<WatchedEvent>& events, const std:
     wrap(out, {"LAST EVENTS", Style::dim}, view.width);
     for (const auto* event : std::span(found).last(std::min(kMost, found.size()))) {
         const auto age = fmt::format("{:>6} ago  ", short_span(view.now - event->time));
-        wrap(out, {sentence(event->message, events::log_fields(*event)), style_of(event->level)}, view.width, age,
-             age.size());
+        wrap(out, event_cell(*event), view.width, age, age.size());
     }
     return to_text(out, view.color);
 }

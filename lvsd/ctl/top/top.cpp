@@ -7,11 +7,14 @@
 #include <utility>
 
 #include "lvsd/ctl/cells.hpp"
+#include "lvsd/ctl/top/panels.hpp"
 
 namespace lvs::ctl {
 namespace {
 
 constexpr std::size_t kHeadLines = 4, kOtherLines = 2;  // the titles and the keys
+constexpr std::size_t kLargeHeight = 36;                // from here on, the panels get at least 12 lines
+constexpr std::size_t kChartRoom = 20;                  // with less room, the other panels would crowd the chart out
 constexpr std::size_t kLongestFilter = 64;
 
 }  // namespace
@@ -22,7 +25,12 @@ void Top::resize(std::size_t width, std::size_t height) {
     move(0);
 }
 
+bool Top::is_large() const {
+    return height_ >= kLargeHeight;
+}
+
 std::size_t Top::page() const {
+    if (is_large()) return height_ / 2;
     return std::max(height_, kHeadLines + kOtherLines + 1) - kHeadLines - kOtherLines;
 }
 
@@ -161,6 +169,22 @@ Table Top::table(state::WallTime now) const {
     return out;
 }
 
+Lines Top::panels(state::WallTime now, std::size_t room) const {
+    const View view{false, now, width_};
+    const auto* service = opened();
+    const auto row = cursor_.at - cursor_.first;
+    const auto* selected = service_.empty() && row < shown_.services.size() ? &shown_.services[row] : service;
+    Lines out;
+    if (selected != nullptr && room >= kChartRoom) out = stack_panels({chart_panel(*selected, width_, is_utf8_)}, room);
+    const auto routes = service_.empty()                             ? routes_panel(shown_.services, width_)
+                        : service != nullptr && reads_http(*service) ? table_of_routes(*service).lines(width_, true)
+                                                                     : Lines();
+    const auto history = service_.empty() ? history_panel(shown_.cluster.history, view) : Lines();
+    std::ranges::move(stack_panels({routes, events_panel(events_, service_, view), history}, room - out.size()),
+                      std::back_inserter(out));
+    return out;
+}
+
 Cell Top::foot() const {
     if (pending_) return {fmt::format("{} {}? y/n", pending_->action, pending_->server), Style::bad};
     if (is_typing_) return {"filter by name or address: " + filter_, Style::bold};
@@ -176,7 +200,10 @@ Top::Screen Top::screen(state::WallTime now) const {
     for (const auto& cell : head(now))
         out.lines.push_back(line_of(cell));
     std::ranges::move(table(now).lines(width_, true), std::back_inserter(out.lines));
-    if (const auto* service = opened(); service != nullptr && reads_http(*service)) {  // as far as there is room
+    if (is_large()) {
+        const auto room = height_ - 1 - std::min(height_ - 1, out.lines.size());
+        std::ranges::move(panels(now, room), std::back_inserter(out.lines));
+    } else if (const auto* service = opened(); service != nullptr && reads_http(*service)) {  // as far as there is room
         out.lines.emplace_back();
         std::ranges::move(table_of_routes(*service).lines(width_, true), std::back_inserter(out.lines));
     }

@@ -4,13 +4,13 @@
 // terminal. Private to lvs_ctl.
 //
 // lvsd selects and sorts the services, and sends only those that fit on the screen. If it does not answer, the last
-// screen stays, dimmed and with its age.
+// screen stays, dimmed and with its age. On a large terminal, panels (panels.hpp) follow the table.
 #pragma once
 
 #include <optional>
 #include <string>
 
-#include "lvsd/ctl/ctl.hpp"
+#include "lvsd/ctl/watch.hpp"
 
 namespace lvs::ctl {
 
@@ -25,6 +25,9 @@ public:
     // Ask lvsd for this every second, and whenever it has changed.
     [[nodiscard]] state::Selection selection() const;
     void on_answer(Result<state::Overview> answer);
+    // A large terminal also shows lvsd's last events.
+    [[nodiscard]] bool is_large() const;
+    void on_events(std::vector<WatchedEvent> events) { events_ = std::move(events); }
     // Returns a command that the operator has confirmed. on_done() gets lvsd's answer to it.
     [[nodiscard]] std::optional<MethodCall> on_key(int key);
     void on_done(const Result<std::string>& answer);
@@ -53,11 +56,13 @@ private:
     void on_service_key(int key);
     [[nodiscard]] std::vector<Cell> head(state::WallTime now) const;
     [[nodiscard]] Table table(state::WallTime now) const;
+    [[nodiscard]] Lines panels(state::WallTime now, std::size_t room) const;
     [[nodiscard]] Cell foot() const;
 
     bool is_utf8_;
     std::size_t width_ = 80, height_ = 24;
     state::Overview shown_;
+    std::vector<WatchedEvent> events_;
     std::string failure_;  // the error of the last call; empty: lvsd answered
     state::Order order_ = state::Order::connections;
     std::string filter_;

@@ -65,13 +65,16 @@ bool has_hung_up() {
 void run_top(Top& top, const Source& source) {
     using std::chrono::steady_clock;
     constexpr auto kEvery = std::chrono::seconds(1);
-    constexpr std::uint64_t kTimeoutUs = 2'000'000;
+    constexpr std::uint64_t kTimeoutUs = 2'000'000, kRecentEvents = 500;
     auto asked = top.selection();
-    auto due = steady_clock::now() + kEvery;
+    auto due = top.is_large() ? steady_clock::now() : steady_clock::now() + kEvery;  // it has no events yet
     while (!top.has_ended() && !has_hung_up()) {
         while (top.selection() != asked || steady_clock::now() >= due) {
             asked = top.selection();
-            top.on_answer(fetch_overview(source, asked, kTimeoutUs));
+            auto overview = fetch_overview(source, asked, kTimeoutUs);
+            if (overview && top.is_large())
+                if (auto events = past_events(source, kRecentEvents, kTimeoutUs)) top.on_events(std::move(*events));
+            top.on_answer(std::move(overview));
             due = steady_clock::now() + kEvery;
         }
         draw(top.screen(view_of_terminal().now));

@@ -9,6 +9,7 @@
 #include "../state/sample.hpp"
 #include "lvsd/ctl/cells.hpp"
 #include "lvsd/ctl/lists.hpp"
+#include "lvsd/ctl/top/panels.hpp"
 
 namespace lvs::ctl {
 namespace {
@@ -65,6 +66,21 @@ TEST(Screens, ACurveShowsEveryRateThatIsNotZero) {
     EXPECT_EQ(curve_text({}, false), "");
 }
 
+TEST(Panels, AChartIsScaledToItsGreatestRate) {
+    state::Service service;
+    service.name = "web";
+    service.recent_rates = {0, 1, 500, 1000};
+    EXPECT_EQ(to_text(chart_panel(service, 7, true), false), "CONN/S~\n   █\n   █\n  ██\n ▁██\n");
+    EXPECT_TRUE(chart_panel(service, 3, true).empty());
+}
+
+TEST(Panels, AShortOneLeavesItsRoomToTheOthers) {
+    const auto panel = [](const char* text, std::size_t size) { return Lines(size, Line{{text}}); };
+    EXPECT_EQ(to_text(stack_panels({panel("a", 50), {}, panel("b", 2), panel("c", 50)}, 11), false),
+              "\na\na\na\n\nb\nb\n\nc\nc\nc\n");
+    EXPECT_TRUE(stack_panels({panel("a", 50)}, 2).empty());
+}
+
 // Keys, sizes, reloads and lost calls in any order. An order needs its question on the screen, and then a "y".
 TEST(Top, RandomSessions) {
     const std::array states{state::large_sample(0, 0), state::large_sample(2, 12), state::large_sample(14, 1)};
@@ -77,7 +93,7 @@ TEST(Top, RandomSessions) {
         std::mt19937 random(seed);
         Top top(true);
         for (int step = 0; step < 15; ++step) {
-            const std::size_t width = 45 + random() % 60, height = 1 + random() % 14;
+            const std::size_t width = 45 + random() % 60, height = 1 + random() % 14 + (seed % 8 == 0 ? 30 : 0);
             top.resize(width, height);
             random() % 8 == 0 ? top.on_answer(fail(std::errc::timed_out, "socket"))
                               : answer(top, states.at(random() % states.size()));
