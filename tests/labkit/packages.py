@@ -46,7 +46,7 @@ GROUPS = {
         "pre-commit", "git", "libglib2.0-bin", "python3-dbus", "polkitd", "vsftpd", "lftp", "tnftp", "sip-tester", "conntrack",
         "libhiredis0.14", "libmemcachedutil2", "libpcre2-posix3", "python3-pyte", "nghttp2-client",
         "exabgp", "wrk", "python3-websockets", "certbot", "pebble", "uacme", "psmisc", "python3-h2", "gunicorn",
-        "apache2-bin", "nodejs",
+        "apache2-bin", "nodejs", "bind9-dnsutils",
     ),
     "servers": (  # netns/checks/test_check_servers.py checks these
         "openssh-server", "mariadb-server", "postgresql", "redis-server", "memcached", "slapd", "mosquitto", "dovecot-imapd",

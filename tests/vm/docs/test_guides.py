@@ -42,6 +42,8 @@ case "$*" in
 "restart lvsd") $0 stop lvsd ;;
 "stop lvsd") kill $(cat /run/lvsd/pid); while kill -0 $(cat /run/lvsd/pid) 2>/dev/null; do read -rt 0.05 <> <(:) || :; done; exit ;;
 "restart haproxy") haproxy -D -f /etc/haproxy/haproxy.cfg; exit ;;
+"restart unbound") unbound -p -c /etc/unbound/unbound.conf.d/lvs.conf; exit ;;
+"stop unbound") pkill --ns $$ --nslist net -x unbound; exit ;;
 "is-active lvsd") kill -0 $(cat /run/lvsd/pid) && echo active; exit ;;
 *) echo "this stand-in does not know: systemctl $*" >&2; exit 1 ;;
 esac
@@ -201,7 +203,7 @@ def test_the_guide_points_to_files_that_exist(name):
 RUN_ELSEWHERE = {"certificates": "netns/proxy/test_certificates.py", "first-pair": "netns/proxy/test_certificates.py",
                  "cluster": "netns/daemon/test_cluster.py",
                  "from-keepalived": "netns/config/test_import.py", "from-haproxy": "netns/config/test_import.py",
-                 "databases": "netns/checks/test_database_guide.py"}
+                 "databases": "netns/checks/test_database_guide.py", "kubernetes": "netns/checks/test_kubernetes_guide.py"}
 
 
 def test_no_guide_without_a_cluster_has_commands():
