@@ -214,7 +214,7 @@ def test_no_guide_without_a_cluster_has_commands():
 def test_every_setting_named_for_keepalived_users_exists():
     described = json.loads(subprocess.run(["lvsd", "--print-schema"], stdout=subprocess.PIPE, check=True).stdout)
     known = set(re.findall(r'"(\w+)": \{', json.dumps(described)))
-    counterparts = GUIDES["from-keepalived"].read_text().partition("## Missing features")[0]
+    counterparts = GUIDES["from-keepalived"].read_text().partition("## Settings")[2]
     rows = [line for line in counterparts.splitlines() if line.startswith("| `")]
     named = {word for row in rows for code in re.findall(r"`([^`]+)`", row.split(" | ")[1])
              for word in re.findall(r"^\[?(\w+)", code)}
