@@ -84,6 +84,27 @@ of [notify] to "root".
 Programs for the same object run one after the other, in the order of the events. Programs for different objects run at
 the same time. Standard input is empty, and output is discarded. lvsd logs an exit status other than 0. At most 1024
 runs wait; lvsd drops any more and logs that. Nothing in lvsd waits for a program.
+.SH MAIL
+This program for
+.B command
+of [notify], or for
+.BR notify ,
+sends one mail for each event:
+.PP
+.B /usr/libexec/lvsd/mail\-notify
+[\-\-server HOST[:PORT]] [\-\-helo NAME] [\-\-from ADDRESS] [\-\-only LIST] ADDRESS...
+.TP
+.B \-\-server
+Sends the mail to this SMTP server, without TLS or a password. Use 127.0.0.1 for a local Postfix or Exim. Without this
+option the program runs sendmail. That of msmtp works in the sandbox; those of Postfix, Exim and dma do not.
+.TP
+.BR \-\-helo ", " \-\-from
+The name for HELO, and the sender. The defaults are the host name, and lvsd at the host name.
+.TP
+.B \-\-only
+Selects events. Commas separate the items EVENT, EVENT/NAME and EVENT/SERVICE/ADDRESS:PORT.
+.PP
+If a mail fails, lvsd logs the event notify\-failed with the reason. It does not send that mail again.
 )";
 
 constexpr std::string_view kExample = R"(.SH EXAMPLE
@@ -116,8 +137,7 @@ Programs for events and the scripts of checks and trackers run in the sandbox of
 .IP \(bu 2
 They can write only to /tmp and /var/tmp, which are private to the service. /home and /root are empty.
 .IP \(bu
-The setuid and setgid bits have no effect, so sudo does not work, nor does sendmail with a local Postfix. Send mail by
-SMTP.
+The setuid and setgid bits have no effect, so sudo does not work, nor does a sendmail that has a queue. See MAIL.
 .IP \(bu
 Memory cannot be made executable, so programs with a just-in-time compiler (Node.js, Java) do not start.
 .PP

@@ -26,9 +26,18 @@ struct Target {
     std::string key;    // empty: above the table
 };
 
+// Mail alerts, in the terms of mail-notify.
+struct Mail {
+    Place place{};
+    std::string server{}, helo{}, from{};
+    Words to{};
+    std::set<std::string> only{};  // "vrrp-state/ROUTER", "server-state/SERVICE/SERVER"; empty: it sends none
+};
+
 class Draft {
 public:
     model::Config config;
+    std::vector<Mail> mails;
     bool is_recognised = true;  // false: the text has words, but none of its format
 
     std::uint32_t add_file(const std::string& path);

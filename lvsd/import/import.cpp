@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "lvsd/import/formats.hpp"
+#include "lvsd/import/mail.hpp"
 
 namespace lvs::import_from {
 namespace {
@@ -67,6 +68,7 @@ Imported import_texts(const std::vector<std::pair<Format, SourceFile>>& files, s
         report_untaken(translate(format, file, options, draft), draft);
         is_recognised = is_recognised && draft.is_recognised;
     }
+    settle_mail(draft);
     const auto read_file = [&options](const std::string& path) -> Result<std::string> {
         auto found = options.read_files ? options.read_files(path) : std::vector<SourceFile>();
         if (found.size() != 1) return fail(std::errc::no_such_file_or_directory, "");

@@ -18,7 +18,7 @@ struct Instance {
     std::optional<model::VirtualRouter> companion = {};  // has the excluded addresses of the other family
     std::optional<Family> family = {};                   // the first address of any kind decides
     std::optional<std::int64_t> vrid = {}, priority = {}, version = {};
-    std::optional<bool> is_strict = {}, accepts = {}, has_v2_checksum = {};
+    std::optional<bool> is_strict = {}, accepts = {}, has_v2_checksum = {}, alerts = {};
     std::optional<Duration> garp_delay = {}, garp_refresh = {};
     bool is_master_first = false, needs_no_address = false;
     const Statement *advert = nullptr, *authentication = nullptr, *multicast_source = nullptr;

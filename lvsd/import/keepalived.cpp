@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "lvsd/import/formats.hpp"
+#include "lvsd/import/mail.hpp"
 
 namespace lvs::import_from {
 namespace {
@@ -27,43 +28,64 @@ bool has_value(const Statement& statement, const Scope& scope) {
 
 // ---- mail
 
-std::optional<bool> alert_in(const Statement& block, std::string_view word = "smtp_alert") {
-    std::optional<bool> out;
-    for (const auto& line : block.block)
-        if (const auto value = parse_bool(line.peek()); value && line.keyword() == word) out = value;
-    return out;
+constexpr std::string_view kMailWords =
+    "notification_email notification_email_from smtp_server smtp_connect_timeout smtp_helo_name smtp_alert "
+    "smtp_alert_vrrp smtp_alert_checker no_email_faults no_checker_emails";
+
+// Sets the defaults of smtp_alert. Returns whether keepalived can send mail.
+bool read_alert_defaults(Globals& out) {
+    std::optional<bool> of_all;
+    bool has_recipient = false;
+    bool has_server = false;
+    for (const auto* line : out.mail_lines) {
+        const auto& word = line->keyword();
+        has_recipient = has_recipient || (word == "notification_email" && !line->block.empty());
+        has_server = has_server || (word == "smtp_server" && line->size() > 1);
+        if (word == "smtp_alert") of_all = parse_bool(line->peek());
+        if (word == "smtp_alert_vrrp") out.alerts_routers = parse_bool(line->peek());
+        if (word == "smtp_alert_checker") out.alerts_checks = parse_bool(line->peek());
+    }
+    if (!out.alerts_routers) out.alerts_routers = of_all;
+    if (!out.alerts_checks) out.alerts_checks = of_all;
+    return has_recipient && has_server;
 }
 
-// Many files have addresses for mail, but nothing that sends any. Only real servers send mail by default.
-void warn_of_mail(const std::vector<Statement>& statements, Draft& draft) {
-    std::optional<Place> recipients;
-    bool has_server = false;
-    std::optional<bool> of_routers;
-    std::optional<bool> of_checks;
-    for (const auto& statement : statements) {
-        if (statement.keyword() != "global_defs") continue;
-        for (const auto& line : statement.block) {
-            if (line.keyword() == "notification_email" && !line.block.empty()) recipients = line.place;
-            has_server = has_server || line.keyword() == "smtp_server";
-        }
-        if (const auto value = alert_in(statement)) of_routers = of_checks = value;
-        if (const auto value = alert_in(statement, "smtp_alert_vrrp")) of_routers = value;
-        if (const auto value = alert_in(statement, "smtp_alert_checker")) of_checks = value;
+void read_mail_line(const Statement& line, Mail& mail, const Scope& scope) {
+    const auto& word = line.keyword();
+    if (word == "notification_email") {
+        for (const auto& each : line.block)
+            if (auto address = mail_word(each, 0, scope); !address.empty()) mail.to.push_back(std::move(address));
+    } else if (word == "smtp_server") {
+        mail.place = line.place;
+        mail.server = mail_word(line, 1, scope);
+        if (!mail.server.empty() && parse_number(line.peek(2)) && parse_port(line.peek(2)))
+            mail.server = (mail.server.contains(':') ? '[' + mail.server + ']' : mail.server) + ':' + line.take(2);
+    } else if (is_among(word, "notification_email_from smtp_helo_name")) {
+        (word == "smtp_helo_name" ? mail.helo : mail.from) = mail_word(line, 1, scope);
+    } else if (word == "smtp_connect_timeout") {
+        scope.drop(line, false, "smtp_connect_timeout: `timeout` limits the time for the whole mail");
+    } else if (word == "no_email_faults") {
+        scope.drop(line, false, "no_email_faults: lvsd also reports the faults of a router");
+    } else if (word == "no_checker_emails") {
+        scope.drop(line, false, "no_checker_emails: lvsd reports servers, and never single checks");
+    } else {
+        static_cast<void>(bool_in(line, scope));
     }
-    const auto server_alerts = [&](const Statement& server) {
-        return std::ranges::any_of(server.block, is_check, &Statement::keyword) &&
-               alert_in(server).value_or(of_checks.value_or(true));
-    };
-    const auto alerts = [&](const Statement& s) {
-        if (s.keyword() == "virtual_server")
-            return alert_in(s).value_or(of_checks.value_or(false)) || std::ranges::any_of(s.block, server_alerts);
-        return is_among(s.keyword(), "vrrp_instance vrrp_sync_group") &&
-               alert_in(s).value_or(of_routers.value_or(false));
-    };
-    if (recipients && has_server && std::ranges::any_of(statements, alerts))
-        draft.warn(
-            *recipients, {},
-            "mail alerts have no counterpart: alert on the metrics, or let a program in [notify] send mail by SMTP");
+}
+
+// Many files have addresses for mail, but nothing that sends any.
+void read_mail(const Globals& globals, Draft& draft) {
+    const bool sends = globals.mail != nullptr && !globals.mail->only.empty();
+    std::string words;
+    for (const auto* line : globals.mail_lines)
+        if (!is_among(line->keyword() + ",", words)) words += line->keyword() + ", ";
+    for (const auto* line : globals.mail_lines)
+        if (sends)
+            read_mail_line(*line, *globals.mail, Scope(draft, {"notify", "command"}));
+        else
+            Scope(draft).drop(*line, false,
+                              words.substr(0, words.size() - 2) + ": keepalived sends no mail with this file");
+    if (sends && (globals.mail->to.empty() || globals.mail->server.empty())) globals.mail->only.clear();
 }
 
 // ---- global_defs
@@ -73,7 +95,7 @@ constexpr std::string_view kParts =
     "virtual_server_group";
 
 void read_global_block(const Statement& statement, bool is_late, Globals& out, const Scope& scope) {
-    const Handlers handlers{
+    Handlers handlers{
         {"vrrp_version",
          [&](const Statement& s) {
              out.version = static_cast<std::uint8_t>(number_in(s, 2, 3, scope).value_or(out.version));
@@ -102,6 +124,9 @@ void read_global_block(const Statement& statement, bool is_late, Globals& out, c
         {"vrrp_garp_master_delay", [&](const Statement& s) { read_garp(s, out.garp_delay, scope); }},
         {"vrrp_garp_master_refresh", [&](const Statement& s) { read_garp(s, out.garp_refresh, scope); }},
     };
+    const auto mail_words = split_command(kMailWords);
+    for (const auto& word : mail_words)  // read_mail() takes the arguments
+        handlers.emplace(word, [&](const Statement& s) { out.mail_lines.push_back(&s); });
     each_statement(block_of(statement, scope), Block::globals, handlers, scope);
     for (const auto& line : statement.block)
         if (is_late && is_among(line.keyword(), "script_user vrrp_garp_master_delay vrrp_garp_master_refresh"))
@@ -155,6 +180,13 @@ void read_garp(const Statement& statement, std::optional<Duration>& into, const 
         into = scope.fit(std::chrono::seconds(*seconds), {}, std::chrono::hours(is_delay ? 1 : 24), statement);
 }
 
+void read_alert(const Statement& statement, std::optional<bool>& into, const Globals& globals, const Scope& scope) {
+    if (globals.mail == nullptr)
+        return scope.drop(statement, false,
+                          "smtp_alert: keepalived sends no mail without notification_email and smtp_server");
+    if (const auto value = bool_in(statement, scope)) into = value;
+}
+
 std::vector<Statement> import_keepalived(const SourceFile& file, const Options& options, Draft& draft) {
     auto statements = read_blocks(file, options, draft);
     const Scope scope(draft);
@@ -171,9 +203,10 @@ std::vector<Statement> import_keepalived(const SourceFile& file, const Options& 
                               return handlers.contains(s.keyword()) || is_keyword(s.keyword(), Block::root);
                           });
     each_statement(statements, Block::root, handlers, scope);
-    warn_of_mail(statements, draft);
+    if (read_alert_defaults(globals)) globals.mail = &draft.mails.emplace_back();
     import_routers(statements, globals, draft);
     import_services(statements, globals, draft);
+    read_mail(globals, draft);
     return statements;
 }
 

@@ -28,6 +28,9 @@ struct Globals {
     bool has_script_security = false, is_strict = false, has_v2_checksum = false;
     std::optional<Duration> garp_delay, garp_refresh;
     Duration startup_delay{0};
+    std::vector<const Statement*> mail_lines;
+    std::optional<bool> alerts_routers, alerts_checks;  // the defaults of smtp_alert
+    Mail* mail = nullptr;                               // null: keepalived has no recipient or no server
 };
 
 // ---- blocks
@@ -106,6 +109,9 @@ struct NotifyName {
 [[nodiscard]] std::string router_script(const Programs& programs, const NotifyName& name, const Globals& globals);
 [[nodiscard]] std::string service_script(const Programs& programs, const Globals& globals);
 void use_notify(Draft& draft, const Globals& globals, std::initializer_list<std::string_view> events);
+
+// Takes the smtp_alert of a block.
+void read_alert(const Statement& statement, std::optional<bool>& into, const Globals& globals, const Scope& scope);
 
 // ---- trackers
 

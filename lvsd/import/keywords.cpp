@@ -21,7 +21,6 @@ struct Keywords {
 
 constexpr bool kLook = true, kNote = false;
 constexpr std::string_view kProcess = "for keepalived's own processes, files and log; lvsd has its systemd unit";
-constexpr std::string_view kMail = "lvsd sends no mail";
 constexpr std::string_view kGarp = "lvsd announces addresses by garp_repeat, garp_refresh and garp_rate";
 constexpr std::string_view kAdverts = "lvsd checks and answers adverts as RFC 9568 says";
 constexpr std::string_view kLinkbeat = "lvsd gets the state of links from the kernel";
@@ -59,10 +58,6 @@ constexpr std::array kKeywords = std::to_array<Keywords>({
      "state_dump_file stats_dump_file json_dump_file state_file_location stats_file_location json_file_location "
      "iproute_etc_dir iproute_usr_dir",
      kNote, kProcess},
-    {Block::globals,
-     "notification_email notification_email_from smtp_server smtp_connect_timeout smtp_helo_name smtp_alert "
-     "smtp_alert_vrrp smtp_alert_checker no_email_faults no_checker_emails",
-     kNote, kMail},
     {Block::globals,
      "vrrp_min_garp vrrp_garp_master_repeat vrrp_garp_master_refresh_repeat vrrp_garp_lower_prio_delay "
      "vrrp_garp_lower_prio_repeat vrrp_garp_interval vrrp_gna_interval vrrp_garp_extra_if vrrp_vmac_garp_intvl",
@@ -105,7 +100,6 @@ constexpr std::array kKeywords = std::to_array<Keywords>({
      "lvsd has other names and interfaces on D-Bus"},
 
     {Block::instance, "debug kernel_rx_buf_size thread_timer_expired", kNote, kProcess},
-    {Block::instance, "smtp_alert", kNote, kMail},
     {Block::instance, "linkbeat_use_polling", kNote, kLinkbeat},
     {Block::instance,
      "garp_master_repeat garp_master_refresh_repeat garp_lower_prio_delay garp_lower_prio_repeat garp_extra_if "
@@ -138,18 +132,15 @@ constexpr std::array kKeywords = std::to_array<Keywords>({
      "lvsd does not sign adverts. keepalived 2.4 discards them if it enforces signatures, and both directors become "
      "master. First set `mode permissive` on every director that runs keepalived"},
 
-    {Block::group, "smtp_alert", kNote, kMail},
     {Block::group, "notify_priority_changes", kLook, kPriorities},
     {Block::group, "notify_deleted", kLook, kNoEvent},
     {Block::group, "track_bfd", kLook, kBfd},
 
-    {Block::service, "smtp_alert", kNote, kMail},
     {Block::service, "snmp_name", kNote, kSnmp},
     {Block::service, "warmup", kNote, kWarmup},
     {Block::service, "hashed", kNote, "without effect in keepalived, too"},
     {Block::service, "ha_suspend", kNote, "a backup also runs the checks, so it knows its servers when it takes over"},
     {Block::service, "sorry_server_inhibit", kLook, "lvsd has no setting for how the sorry server leaves the table"},
-    {Block::server, "smtp_alert", kNote, kMail},
     {Block::server, "snmp_name", kNote, kSnmp},
     {Block::server, "warmup", kNote, kWarmup},
 

@@ -74,11 +74,9 @@ Settings settings_of(const std::vector<Statement>& lines, const Scope& scope) {
                        fmt::format(
                            "{}: for ldirectord's own process; lvsd has its systemd unit, and reloads on request", key));
         else if (is_among(key, kMailKeys))
-            scope.drop(line, false, fmt::format("{}: lvsd sends no mail", key));
+            scope.drop(line, false, fmt::format("{}: see mail.md", key));
         else if (key == "emailalert")
-            scope.drop(line, true,
-                       "mail alerts have no counterpart: alert on the metrics, or let a program in [notify] send mail "
-                       "by SMTP");
+            scope.drop(line, true, "emailalert: add mail-notify to [notify], as mail.md shows");
         else if (key == "fallbackcommand")
             scope.leave_out(line, "`notify` runs a program for each event");
         if (is_among(key, "virtual virtual6 real real6")) continue;

@@ -36,7 +36,7 @@ struct ServerBlock {
     Endpoint address;              // port 0: none
     std::optional<Method> method;  // its own, or that of the virtual server when the block began
     std::optional<Weight> weight = {};
-    std::optional<bool> inhibits = {};
+    std::optional<bool> inhibits = {}, alerts = {};
     std::uint32_t upper_threshold = 0, lower_threshold = 0;
     CheckTimes times = {};
     Programs programs = {};
@@ -255,6 +255,7 @@ private:
                      service_.quorum_hysteresis = static_cast<std::uint32_t>(
                          number_in(s, 0, 0xffffffff, scope_).value_or(service_.quorum_hysteresis));
                  }},
+                {"smtp_alert", [this](const Statement& s) { read_alert(s, alerts_, globals_, scope_); }},
                 {"omega", [this](const Statement& s) { omega_ = &s; }},
                 {"quorum_up", [this](const Statement& s) { add_program(programs_, "quorum-up", s, globals_, scope_); }},
                 {"quorum_down",
@@ -285,6 +286,7 @@ private:
              [&](const Statement& s) {
                  if (const auto value = bool_in(s, scope_)) out.inhibits = value;
              }},
+            {"smtp_alert", [&](const Statement& s) { read_alert(s, out.alerts, globals_, scope_); }},
             {"uthreshold", threshold(out.upper_threshold)},
             {"lthreshold", threshold(out.lower_threshold)},
             {"notify_up", [&](const Statement& s) { add_program(out.programs, "up", s, globals_, scope_); }},
@@ -420,6 +422,18 @@ private:
         service.sorry_server.reset();
     }
 
+    // Only real servers send mail by default.
+    void add_mail(const VirtualService& service, std::set<std::string>& only) const {
+        if (alerts_.value_or(globals_.alerts_checks.value_or(false))) only.insert("service-quorum/" + service.name);
+        const auto all = "server-state/" + service.name;
+        std::set<std::string> some;
+        for (const auto& block : servers_)
+            if (!block.check_blocks.empty() && block.alerts.value_or(globals_.alerts_checks.value_or(true)))
+                some.insert(all + '/' + to_string(server_for(service, block).address));
+        if (!some.empty() && some.size() == service.servers.size()) some = {all};
+        only.merge(some);
+    }
+
     // `match` has the name, the addresses or the mark, and the family.
     void add(const VirtualService& match) {
         auto service = service_;
@@ -434,6 +448,7 @@ private:
         const bool has_router = add_quorum_router();
         auto programs = has_router ? Programs() : programs_;
         add_servers(service, programs);
+        if (globals_.mail != nullptr) add_mail(service, globals_.mail->only);
         if (omega_ != nullptr)
             scope_.drop(*omega_,
                         std::ranges::any_of(programs.list, [](const auto& one) { return one.when.ends_with("down"); }),
@@ -508,6 +523,7 @@ private:
     Programs programs_;
     const Statement *granularity_ = nullptr, *omega_ = nullptr;
     bool inhibits_ = false;
+    std::optional<bool> alerts_;
 };
 
 Group read_server_group(const Statement& statement, const Scope& scope) {

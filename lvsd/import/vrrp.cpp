@@ -20,6 +20,7 @@ struct RouterGroup {
     std::vector<Trackers::Use> uses = {};
     Programs programs = {};
     std::vector<Instance*> members = {};
+    std::optional<bool> alerts = {};
 };
 
 namespace {
@@ -94,8 +95,8 @@ private:
     }
 
     // The keywords that instances and groups share.
-    Handlers shared_handlers(Programs& programs, Uses& uses, const Scope& scope) {
-        Handlers out;
+    Handlers shared_handlers(Programs& programs, Uses& uses, std::optional<bool>& alerts, const Scope& scope) {
+        Handlers out{{"smtp_alert", [&](const Statement& s) { read_alert(s, alerts, globals_, scope); }}};
         for (const auto* word : {"track_interface", "track_script", "track_process", "track_file"})
             out.emplace(word, [&](const Statement& s) { trackers_.read_uses(s, uses, scope.at("track")); });
         for (const std::string_view word : {"notify_master", "notify_backup", "notify_fault", "notify_stop", "notify"})
@@ -114,7 +115,7 @@ private:
         out.garp_delay = globals_.garp_delay;
         out.garp_refresh = globals_.garp_refresh;
         auto handlers = instance_handlers(out);
-        handlers.merge(shared_handlers(out.programs, out.uses, out.scope));
+        handlers.merge(shared_handlers(out.programs, out.uses, out.alerts, out.scope));
         each_statement(block_of(statement, out.scope), Block::instance, handlers, out.scope);
         if (out.vrid) return void(by_name_.emplace(statement.peek(), &out));
         out.scope.leave_out(statement, "it has no virtual_router_id from 1 to 255");
@@ -267,7 +268,7 @@ private:
 
     void read_group(const Statement& statement) {
         auto& out = groups_.emplace_back(RouterGroup{statement, Scope(draft_, {"sync_group." + statement.peek(), ""})});
-        auto handlers = shared_handlers(out.programs, out.uses, out.scope);
+        auto handlers = shared_handlers(out.programs, out.uses, out.alerts, out.scope);
         handlers.emplace("group", [&](const Statement& s) {
             out.names != nullptr ? out.scope.ignore(s, "the first one counts") : void(out.names = &s);
         });
@@ -348,6 +349,13 @@ private:
             out.routers.push_back(member->router.name);
     }
 
+    // The mail of a group becomes one for each member.
+    [[nodiscard]] bool sends_mail(const Instance& instance) const {
+        const bool usual = globals_.alerts_routers.value_or(false);
+        return globals_.mail != nullptr && (instance.alerts.value_or(usual) ||
+                                            (instance.group != nullptr && instance.group->alerts.value_or(usual)));
+    }
+
     void finish(Instance& instance) {
         auto& router = instance.router;
         for (const auto& use : instance.uses)
@@ -362,6 +370,7 @@ private:
             router.notify = {"/bin/sh", "-c", script};
             use_notify(draft_, globals_, {"vrrp-state"});
         }
+        if (sends_mail(instance)) globals_.mail->only.insert("vrrp-state/" + router.name);
         draft_.config.routers.push_back(std::move(router));
         if (instance.companion) draft_.config.routers.push_back(std::move(*instance.companion));
     }

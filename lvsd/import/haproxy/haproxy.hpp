@@ -128,6 +128,7 @@ struct Proxy {
     bool inspects = false, takes_forwarded_client = false;
     std::map<int, std::string> error_files{};
     StickTable table{};
+    std::map<std::string, const Statement*> email_alert{};  // by its second word
 
     Server default_server{};
     std::vector<Server> servers{};
@@ -150,6 +151,7 @@ struct File {
     model::TlsSettings tls;
     std::map<std::string, std::string> variables;  // "txn.host", and the expression that set-var gives it
     std::vector<Proxy> proxies;
+    std::map<std::string, std::span<const Statement>> mailers;  // the lines of each section
 
     // A relative path counts from `base`, or else from the working directory if the file is there, or else from `directory`.
     [[nodiscard]] std::string path_of(const std::string& written, const std::string& base = {}) const;
@@ -178,6 +180,9 @@ void read_server(const Statement& statement, Proxy& proxy, File& file);
 [[nodiscard]] Test read_test(const Words& words, const File& file);  // as after the name of an ACL
 // Turns a log format into a model::Template. It keeps "${tls}" and "${backend}" for routes.cpp. Absent: a part is unknown.
 [[nodiscard]] std::optional<std::string> read_format(std::string_view text, const File& file);
+
+// mail.cpp. `services` are those of this file.
+void import_mail(const File& file, std::span<const model::VirtualService> services);
 
 // rules.cpp
 [[nodiscard]] bool read_rule(const Statement& statement, Proxy& proxy, File& file);

@@ -94,6 +94,7 @@ public:
         if (is_among(word, kOfLogs) || is_among(word, kOfProcess)) return read_global(line, file_);
         if (is_among(word, kOfConnections) || (word == "no" && line.peek() == "log")) return drop_tuning(line);
         if (word == "stats") return read_stats(line);
+        if (word == "email-alert") return read_email_alert(line);
         if (word == "option" || word == "no") return read_option(line, word == "no" ? 2 : 1);
         if (read_setting(line)) line.take(0);
     }
@@ -104,6 +105,12 @@ private:
             line, false,
             "the tuning of connections is left out: lvsd reuses connections to servers, tries another server if one "
             "refuses, and takes as many clients as it has descriptors");
+    }
+
+    void read_email_alert(const Statement& line) const {
+        if (line.size() != 3 || !is_among(line.peek(), "mailers from to level myhostname")) return;
+        proxy_.email_alert[line.peek()] = &line;
+        take_from(line, 0);
     }
 
     void read_stats(const Statement& line) const {
@@ -381,6 +388,10 @@ void read_proxies(const std::vector<Statement>& statements, File& file) {
         const auto& kind = lines.front().keyword();
         if (is_among(kind, "defaults frontend backend listen")) {
             read_proxy(lines, defaults, file);
+            continue;
+        }
+        if (kind == "mailers") {
+            file.mailers.emplace(lines.front().peek(), lines);
             continue;
         }
         const bool matters = !is_among(kind, "global resolvers peers userlist ring traces");

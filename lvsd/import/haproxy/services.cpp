@@ -366,6 +366,7 @@ std::vector<Statement> import_haproxy(const SourceFile& source, const Options& o
     const auto path = source.path.starts_with('/') ? source.path : options.directory + '/' + source.path;
     file.directory = path.substr(0, path.rfind('/'));
     read_proxies(statements, file);
+    const auto earlier = draft.config.services.size();
     const bool splits_ports = std::ranges::any_of(file.proxies, haproxy::reads_port);
     for (const auto& frontend : file.proxies) {
         if (frontend.is_disabled)
@@ -379,6 +380,7 @@ std::vector<Statement> import_haproxy(const SourceFile& source, const Options& o
                 draft.config.services.push_back(*std::move(service));
         }
     }
+    haproxy::import_mail(file, std::span(draft.config.services).subspan(earlier));
     return statements;
 }
 

@@ -265,20 +265,6 @@ TEST(ImportGlobals, WhatHasNoCounterpart) {
     EXPECT_FALSE(import(instance(kAddress)).needs_review());
 }
 
-TEST(ImportGlobals, MailNeedsALookOnlyIfKeepalivedSendsSome) {
-    const auto sends = [](const std::string& settings, const std::string& rest) {
-        return complaints(import("global_defs {\nnotification_email {\na@example.org\n}\n" + settings + "\n}\n" + rest))
-            .contains("mail alerts");
-    };
-    const std::string checked = "virtual_server 192.0.2.1 80 {\nreal_server 10.0.0.1 80 {\nTCP_CHECK {\n}\n}\n}\n";
-    EXPECT_FALSE(sends("smtp_server 127.0.0.1", instance("")));
-    EXPECT_FALSE(sends("", instance("smtp_alert")));
-    EXPECT_TRUE(sends("smtp_server 127.0.0.1", instance("smtp_alert")));
-    EXPECT_TRUE(sends("smtp_server 127.0.0.1\nsmtp_alert_vrrp on", instance("")));
-    EXPECT_TRUE(sends("smtp_server 127.0.0.1", checked));
-    EXPECT_FALSE(sends("smtp_server 127.0.0.1\nsmtp_alert off", checked));
-}
-
 // ---- no word vanishes
 
 TEST(ImportAccount, DifferencesNeedALook) {
