@@ -335,8 +335,7 @@ void build_singleton(const Entry& entry, Config& out, Report& report) {
     known.insert(known.end(), {"virtual_router", "virtual_service", "sync_group", "tracker", "server_template",
                                "server_group", "service_defaults", "server_defaults", "include", "director"});
     if (std::ranges::find(known, std::string_view(entry.key)) != known.end()) return;
-    auto hint = translate(entry.key);
-    if (hint.empty()) hint = fmt::format(", expected one of {}{}", listed(known, '`'), suggest(entry.key, known, '`'));
+    const auto hint = hint_for_key(entry.key, known);
     report.add(entry.place, fmt::format("unknown section or key {}{}", in_quotes(entry.key), hint));
 }
 

@@ -179,8 +179,8 @@ private:
                         std::vector<std::string_view> names) {
         for (const auto& key : keys)
             names.push_back(key.key);
-        report_.add(entry.place, fmt::format("unknown key {} in [{}], expected one of {}{}", in_quotes(entry.key),
-                                             header, listed(names, '`'), suggest(entry.key, names, '`')));
+        report_.add(entry.place, fmt::format("unknown key {} in [{}]{}", in_quotes(entry.key), header,
+                                             hint_for_key(entry.key, names)));
     }
 
     const Entry& section_;

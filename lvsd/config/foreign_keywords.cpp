@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Maps keywords of keepalived, ldirectord and ipvsadm to ours, for hints in error messages.
+// Maps keywords of keepalived, HAProxy, ldirectord and ipvsadm to ours, for hints in error messages.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -11,7 +11,7 @@
 namespace lvs::config {
 namespace {
 
-using Word = std::pair<std::string_view, std::string_view>;  // theirs, ours
+using Word = ForeignWord;
 
 constexpr std::array kWords{
     Word{"vrrp_instance", "[virtual_router.NAME]"},
@@ -76,6 +76,70 @@ constexpr std::array kWords{
     Word{"PING_CHECK", "`check = { kind = \"icmp\" }`"},
     Word{"MISC_CHECK", "`check = { kind = \"script\" }`"},
     Word{"FILE_CHECK", "`check = { kind = \"file\" }`"},
+    // HAProxy, with "_" for its hyphens and blanks, and without "option".
+    Word{"frontend", "[virtual_service.NAME]"},
+    Word{"backend", "`servers`, or [server_group.NAME]"},
+    Word{"default_backend", "`servers`"},
+    Word{"defaults", "[service_defaults]"},
+    Word{"default_server", "[server_defaults]"},
+    Word{"bind", "`address` or `addresses` of a service"},
+    Word{"mode", "`forward = \"proxy\"` for TCP, and `routes` for HTTP"},
+    Word{"balance", "`scheduler`"},
+    Word{"hash_type", "`scheduler = \"mh\"`"},
+    Word{"maxconn", "`upper_threshold` of a server"},
+    Word{"backup", "`tier = 1` of a server"},
+    Word{"acl", "`host`, `path`, `header` or `client` of a route"},
+    Word{"use_backend", "`routes`"},
+    Word{"path_beg", "`path_prefix` of a route"},
+    Word{"path_end", "`path_suffix` of a route"},
+    Word{"path_reg", "`path_regex` of a route"},
+    Word{"hdr", "`header` of a route"},
+    Word{"http_request", "`set_headers`, `redirect`, `respond`, `rewrite` or `deny` of a route"},
+    Word{"http_response", "`set_response_headers`"},
+    Word{"set_header", "`set_headers`"},
+    Word{"add_header", "`add_headers`"},
+    Word{"del_header", "`remove_headers`"},
+    Word{"set_path", "`rewrite` of a route"},
+    Word{"replace_path", "`rewrite` of a route"},
+    Word{"tcp_request", "`allow` or `deny`"},
+    Word{"timeout_server", "`timeout`"},
+    Word{"timeout_client", "`timeout`"},
+    Word{"timeout_connect", "`connect_timeout`"},
+    Word{"timeout_queue", "`queue_timeout`"},
+    Word{"timeout_tunnel", "`stream_timeout`"},
+    Word{"timeout_http_request", "`header_timeout`"},
+    Word{"timeout_http_keep_alive", "`idle_timeout`"},
+    Word{"timeout_check", "`timeout` of the check"},
+    Word{"httpchk", "`check = { kind = \"http\" }`"},
+    Word{"http_check", "`check = { kind = \"http\" }`"},
+    Word{"tcp_check", "`check = { kind = \"tcp\" }`"},
+    Word{"mysql_check", "`check = { kind = \"mysql\" }`"},
+    Word{"pgsql_check", "`check = { kind = \"postgres\" }`"},
+    Word{"redis_check", "`check = { kind = \"redis\" }`"},
+    Word{"external_check", "`check = { kind = \"script\" }`"},
+    Word{"inter", "`interval` of the check"},
+    Word{"fastinter", "`fast_interval` of the check"},
+    Word{"observe", "`passive_check`"},
+    Word{"retries", "`retry` of a service"},
+    Word{"redispatch", "`retry` of a service"},
+    Word{"slowstart", "`slow_start`"},
+    Word{"on_marked_down", "`on_failure`"},
+    Word{"send_proxy", "`proxy_protocol` of a service"},
+    Word{"send_proxy_v2", "`proxy_protocol` of a service"},
+    Word{"accept_proxy", "`proxy_protocol_from`"},
+    Word{"forwardfor", "`x_forwarded`"},
+    Word{"stick", "`persistence`, or `sticky_cookie` of a route"},
+    Word{"stick_on", "`persistence`, or `sticky_cookie` of a route"},
+    Word{"stick_table", "`persistence` or `rate_limit`"},
+    Word{"ssl", "`certificates` for clients, and `server_tls` for servers"},
+    Word{"crt", "`certificates`"},
+    Word{"ssl_min_ver", "`tls_min_version`"},
+    Word{"errorfile", "`error_pages`"},
+    Word{"httplog", "`access_log`"},
+    Word{"resolvers", "`resolve`"},
+    Word{"usesrc", "`transparent`"},
+    Word{"nbthread", "`workers` in [global]"},
+    Word{"stats", "[metrics]"},
 };
 
 // Values, in lower case.
@@ -87,8 +151,16 @@ constexpr std::array kValues{
 
 }  // namespace
 
+std::span<const ForeignWord> foreign_words() {
+    return kWords;
+}
+
 std::string translate(std::string_view word) {
-    const auto found = std::ranges::find(kWords, word, &Word::first);
+    std::string plain(word);
+    std::ranges::replace(plain, '-', '_');
+    std::ranges::replace(plain, ' ', '_');
+    if (plain.starts_with("option_")) plain.erase(0, plain.find('_') + 1);
+    const auto found = std::ranges::find(kWords, std::string_view(plain), &Word::first);
     return found == kWords.end() ? "" : fmt::format("; `{}` of other programs is {} here", word, found->second);
 }
 

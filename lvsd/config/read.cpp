@@ -273,13 +273,10 @@ void complain_unknown(const Entry& entry, std::string_view where, std::span<cons
     std::vector<std::string_view> names;
     for (const auto& key : keys)
         names.push_back(key.key);
-    auto hint = translate(entry.key);
-    if (hint.empty()) hint = suggest(entry.key, names, '`');
-    const bool is_table = std::holds_alternative<Table>(entry.value.data);
-    if (hint.empty() && is_table)
-        hint = "; put a name that contains a dot in quotes";
-    else if (hint.empty())
-        hint = ", expected one of " + listed(names, '`');
+    auto hint = hint_for_key(entry.key, names);
+    const bool is_plain = translate(entry.key).empty() && suggest(entry.key, names, '`').empty();
+    if (is_plain && std::holds_alternative<Table>(entry.value.data))
+        hint += "; put a name that contains a dot in quotes";
     report.add(entry.place, fmt::format("{} has an unknown key `{}`{}", where, entry.key, hint));
 }
 

@@ -15,6 +15,7 @@ namespace {
 
 constexpr std::size_t kMaxShown = 48;
 constexpr std::size_t kMaxCompared = 64;  // bounds the cost of edit_distance()
+constexpr std::string_view kNearest = "; the nearest keys are ";
 
 // Damerau-Levenshtein distance: two swapped neighbours count as one typing error.
 std::size_t edit_distance(std::string_view a, std::string_view b) {
@@ -35,6 +36,14 @@ std::size_t edit_distance(std::string_view a, std::string_view b) {
     return rows.at(a.size() % 3).at(b.size());
 }
 
+// The share of letters that differ, in percent. A key that contains the word, or is a part of it, is nearer than all others.
+std::size_t remoteness(std::string_view written, std::string_view key) {
+    written = written.substr(0, kMaxCompared);
+    key = key.substr(0, kMaxCompared);
+    const bool is_part = std::min(written.size(), key.size()) >= 3 && (key.contains(written) || written.contains(key));
+    return (is_part ? 0 : 100) + 100 * edit_distance(written, key) / std::max(written.size(), key.size());
+}
+
 // Returns the part of a message that identifies duplicates. An error in [service_defaults] is found once for each
 // service. These messages differ only in the name of the service and in the list of expected keys.
 std::string essence(std::string_view message) {
@@ -42,7 +51,7 @@ std::string essence(std::string_view message) {
     const auto name = begin == 0 || (begin != std::string_view::npos && message.substr(0, begin).ends_with(" in "));
     const auto end = name ? message.find("] ") : std::string_view::npos;
     if (end != std::string_view::npos) message.remove_prefix(end);
-    return std::string(message.substr(0, message.find(", expected one of")));
+    return std::string(message.substr(0, std::min(message.find(", expected one of"), message.find(kNearest))));
 }
 
 }  // namespace
@@ -92,6 +101,19 @@ std::string suggest(std::string_view written, std::span<const std::string_view> 
         }
     }
     return nearest.empty() ? "" : fmt::format(", did you mean {}{}{}?", quote, nearest, quote);
+}
+
+std::string hint_for_key(std::string_view written, std::span<const std::string_view> keys) {
+    if (auto hint = translate(written); !hint.empty()) return hint;
+    if (auto hint = suggest(written, keys, '`'); !hint.empty()) return hint;
+    std::vector<std::pair<std::size_t, std::string_view>> ranked;
+    for (const auto key : keys)
+        ranked.emplace_back(remoteness(written, key), key);
+    std::ranges::sort(ranked);
+    std::vector<std::string_view> nearest;
+    for (std::size_t i = 0; i < std::min<std::size_t>(ranked.size(), 3); ++i)
+        nearest.push_back(ranked[i].second);
+    return fmt::format("{}{}", kNearest, listed(nearest, '`'));
 }
 
 std::string listed(std::span<const std::string_view> names, char quote) {

@@ -301,7 +301,12 @@ template <class T>
     return toml_text(to_string(value));
 }
 [[nodiscard]] std::string toml_header(std::string_view name);  // a name in a table header: bare where TOML allows it
-// "; keepalived's `lb_algo` is `scheduler` here", if this is a word of keepalived or ipvsadm; else nothing.
+// The end of the message about an unknown key: our word for that of another program, or the key of a typo, or else the
+// three nearest keys.
+[[nodiscard]] std::string hint_for_key(std::string_view written, std::span<const std::string_view> keys);
+using ForeignWord = std::pair<std::string_view, std::string_view>;  // theirs, ours
+[[nodiscard]] std::span<const ForeignWord> foreign_words();
+// "; `lb_algo` of other programs is `scheduler` here", if this is one of foreign_words(); else nothing.
 [[nodiscard]] std::string translate(std::string_view word);
 // The same for a value of a key with these choices: ", did you mean "nat"?" for "masq".
 [[nodiscard]] std::string translate_value(std::string_view word, std::span<const std::string_view> choices);

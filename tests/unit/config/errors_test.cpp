@@ -81,39 +81,34 @@ TEST(Errors, DuplicateKeysAndTables) {
 
 TEST(Errors, UnknownSection) {
     EXPECT_EQ(errors_of("[virtual_servise.web]\n"),
-              "1:2: unknown section or key \"virtual_servise\", expected one of `global`, `notify`, `metrics`, "
-              "`cluster`, `sync`, `announce`, `acme`, `virtual_router`, `virtual_service`, `sync_group`, `tracker`, "
-              "`server_template`, "
-              "`server_group`, "
-              "`service_defaults`, `server_defaults`, `include`, `director`, did you mean `virtual_service`?\n");
-    EXPECT_EQ(errors_of("x = 1\n"),
-              "1:1: unknown section or key \"x\", expected one of `global`, `notify`, `metrics`, `cluster`, `sync`, "
-              "`announce`, `acme`, "
-              "`virtual_router`, "
-              "`virtual_service`, `sync_group`, `tracker`, `server_template`, `server_group`, `service_defaults`, "
-              "`server_defaults`, "
-              "`include`, `director`\n");
+              "1:2: unknown section or key \"virtual_servise\", did you mean `virtual_service`?\n");
+    EXPECT_THAT(errors_of("[service.web]\n"),
+                HasSubstr("\"service\"; the nearest keys are `virtual_service`, `service_defaults`, `"));
 }
 
 TEST(Errors, UnknownKey) {
     EXPECT_EQ(errors_of("[global]\non_stopp = 'keep'\n"),
               "2:1: [global] has an unknown key `on_stopp`, did you mean `on_stop`?\n");
-    EXPECT_EQ(errors_of("[global]\nquestion = 42\n"),
-              "2:1: [global] has an unknown key `question`, expected one of `on_stop`, `reconcile_interval`, "
-              "`checker_user`, `checker_workers`, `workers`, `check_mark`, `max_removed_percent`, `garp_rate`, "
-              "`garp_burst`, `track_self_check`, `expire_nodest_conn`, `expire_quiescent_template`, `restart_lease`\n");
+    EXPECT_EQ(errors_of("[global]\ncheck = 42\n"),
+              "2:1: [global] has an unknown key `check`; the nearest keys are `check_mark`, `checker_user`, "
+              "`checker_workers`\n");
+    EXPECT_THAT(in_service("fwmark = 1\ncert = 'a'"), HasSubstr("`cert`; the nearest keys are `certificates`, "));
+    for (const auto& key : {std::string("''"), std::string(500, 'x')})
+        EXPECT_THAT(in_service("fwmark = 1\n" + key + " = 1"),
+                    testing::ContainsRegex("; the nearest keys are `[a-z_]+`, `[a-z_]+`, `[a-z_]+`\n$"));
     EXPECT_EQ(in_service("fwmark = 1\nservers = [{ address = '10.0.0.1', wieght = 2 }]"),
               "3:36: server in [virtual_service.s] has an unknown key `wieght`, did you mean `weight`?\n");
     EXPECT_EQ(in_check("{ kind = 'http', pth = '/' }"),
               "3:26: check in [virtual_service.s] has an unknown key `pth`, did you mean `path`?\n");
     // A key of one kind is unknown to another.
-    EXPECT_THAT(in_check("{ kind = 'tcp', path = '/' }"), HasSubstr("has an unknown key `path`, expected one of"));
+    EXPECT_THAT(in_check("{ kind = 'tcp', path = '/' }"), HasSubstr("has an unknown key `path`; the nearest keys are"));
 }
 
 TEST(Errors, NameWithADot) {
-    EXPECT_EQ(errors_of("[virtual_service.a.b]\nfwmark = 1\n"),
-              "1:1: [virtual_service.a] needs one of `address`, `addresses` and `fwmark`\n"
-              "1:20: [virtual_service.a] has an unknown key `b`; put a name that contains a dot in quotes\n");
+    EXPECT_THAT(errors_of("[virtual_service.a.b]\nfwmark = 1\n"),
+                testing::MatchesRegex("1:1: .virtual_service.a. needs one of `address`, `addresses` and `fwmark`\n"
+                                      "1:20: .virtual_service.a. has an unknown key `b`; the nearest keys are [^;]+; "
+                                      "put a name that contains a dot in quotes\n"));
 }
 
 TEST(Errors, WrongType) {

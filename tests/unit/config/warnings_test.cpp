@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <regex>
 
 #include "checkers/checkers.hpp"
 #include "lvsd/config/value.hpp"
@@ -126,6 +127,52 @@ TEST(OtherWords, AreAnsweredWithOurs) {
              {"masq", "nat"}, {"NAT", "nat"}, {"DR", "dr"}, {"gate", "dr"}, {"TUN", "tun"}, {"SNAT", "fullnat"}})
         EXPECT_THAT(errors_of(std::string("[virtual_service.s]\nfwmark = 1\nforward = '") + theirs + "'\n"),
                     HasSubstr(std::string("did you mean \"") + ours + "\"?"));
+}
+
+TEST(OtherWords, OfHaproxyAreKnownInEachSpelling) {
+    for (const auto& [theirs, ours] : std::initializer_list<std::pair<const char*, const char*>>{
+             {"maxconn", "`upper_threshold` of a server"},
+             {"balance", "`scheduler`"},
+             {"send-proxy", "`proxy_protocol` of a service"},
+             {"'timeout server'", "`timeout`"},
+             {"timeout_connect", "`connect_timeout`"},
+             {"'option httpchk'", "`check = { kind = \"http\" }`"}})
+        EXPECT_THAT(errors_of(std::string("[virtual_service.s]\nfwmark = 1\n") + theirs + " = 1\n"),
+                    testing::EndsWith(std::string("of other programs is ") + ours + " here\n"));
+    EXPECT_THAT(errors_of("[virtual_service.s]\nfwmark = 1\nservers = [{ address = '10.0.0.1', backup = true }]\n"),
+                HasSubstr("is `tier = 1` of a server here"));
+    EXPECT_THAT(errors_of("[frontend.web]\n"), HasSubstr("is [virtual_service.NAME] here"));
+}
+
+// A hint that ends with "of a route" or the like names a key of that section.
+bool has_key(std::string_view hint, const std::string& name, const std::string& choice) {
+    const std::string_view wanted = hint.ends_with(" of a route") && !hint.contains(", or ") ? "http_route"
+                                    : hint.ends_with(" of a server")                         ? "server"
+                                    : hint.ends_with(" of a service")                        ? "virtual_service.NAME"
+                                    : hint.ends_with(" of the check")                        ? "check"
+                                                                                             : "";
+    if (name == "check") return std::ranges::count(checkers::kinds(), choice, &KindSpec::kind) == 1;
+    for (const auto& section : sections())
+        for (const auto& key : section.keys)
+            if (key.key == name && (wanted.empty() || section.name == wanted) &&
+                (choice.empty() || std::ranges::count(key.choices, choice) == 1))
+                return true;
+    return false;
+}
+
+TEST(OtherWords, LeadOnlyToKeysThatExist) {
+    const std::regex part(R"re(\[([^\]]+)\]|`(\w+)[^`"]*(?:"([^"]+)")?[^`]*`)re");
+    for (const auto& [theirs, ours] : foreign_words()) {
+        const std::string hint(ours);
+        EXPECT_THAT(translate(theirs), HasSubstr(hint)) << theirs;
+        std::sregex_iterator each(hint.begin(), hint.end(), part);
+        EXPECT_TRUE(each != std::sregex_iterator()) << hint;
+        for (; each != std::sregex_iterator(); ++each)
+            if ((*each)[1].matched)
+                EXPECT_EQ(std::ranges::count(sections(), each->str(1), &Section::name), 1) << hint;
+            else
+                EXPECT_TRUE(has_key(hint, each->str(2), each->str(3))) << each->str() << " in " << hint;
+    }
 }
 
 }  // namespace
