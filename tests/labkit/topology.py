@@ -5,7 +5,7 @@ A Topology says what is to be there and does nothing; cluster.py makes it real. 
 ones; a test with other wishes builds its own or changes one of these with dataclasses.replace().
 """
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 DIRECTOR, SERVER, CLIENT = "director", "server", "client"
 
@@ -56,7 +56,7 @@ class Topology:
 
     networks: tuple[str, ...]
     nodes: tuple[Node, ...]
-    vip: str = ""  # keeps the keys that were typed ahead
+    vip: str = ""
     vip6: str = ""
     gateway: str = ""  # with nat(): the address inside that the directors share and the servers route through
     gateway6: str = ""
@@ -81,6 +81,12 @@ def dr(directors: int = 2, servers: int = 3, clients: int = 1) -> Topology:
                    sysctls=DR_SERVER_SYSCTLS) for n in range(1, servers + 1)]
     nodes += [Node(f"c{n}", CLIENT, (Link("lan", _host(200 + n)),)) for n in range(1, clients + 1)]
     return Topology(("lan",), tuple(nodes), vip=vip, vip6=vip6)
+
+
+def one_armed(directors: int = 2, servers: int = 3, clients: int = 1) -> Topology:
+    """Everybody on one network, and nobody has a special address, route or setting: for full NAT and proxies."""
+    network = dr(directors, servers, clients)
+    return replace(network, nodes=tuple(Node(node.name, node.role, node.links) for node in network.nodes))
 
 
 def nat(directors: int = 2, servers: int = 3, clients: int = 1) -> Topology:

@@ -64,10 +64,10 @@ def rest(folder: Path) -> None:
         try:
             (folder / "streams").touch()
             wait_for((folder / "exchanged").exists, 600, "the module was exchanged", 1)
-            exchanged = time.monotonic()
-            wait_for(lambda: running.have_ended() and time.monotonic() > exchanged + 3, 300, "the downloads have ended", 1)
+            exchanged = time.time()
+            wait_for(lambda: running.are_decided(exchanged + 3), 300, "each long connection works or is broken", 1)
             assert instance(second)["transitions"] == took_over + 1 and not holds(second.node)
-            print(f"{running.broken()} of {len(running.streams)} long connections broke; the longest pause was "
+            print(f"{len(running.broken())} of {len(running.streams)} long connections broke; the longest pause was "
                   f"{running.longest_pause_s:.1f} s")
         finally:
             (folder / "over").touch()

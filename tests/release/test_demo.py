@@ -4,6 +4,7 @@
 import re
 import subprocess
 from pathlib import Path
+from xml.etree import ElementTree
 
 import pytest
 
@@ -12,27 +13,36 @@ LAB = Path(__file__).resolve().parents[1] / "lab"
 pytestmark = pytest.mark.limit(900)
 
 
-def demo(*options: str) -> subprocess.CompletedProcess:
-    return subprocess.run([LAB, "demo", *options], text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.PIPE)
-
-
-def test_everything_that_must_be_seen_is_seen():
-    done = demo()
+def demo(*options) -> subprocess.CompletedProcess:
+    done = subprocess.run([LAB, "demo", *options], text=True, stdin=subprocess.DEVNULL, capture_output=True)
     print(done.stdout[-6000:])  # for the report of a failure
+    return done
+
+
+def rows(text: str) -> dict[str, list[int]]:
+    """For each event: requests, downloads, sessions and pause of lvsd, and the same of the peer."""
+    return {what: list(map(int, numbers.split())) for what, numbers in re.findall(r"^([a-z][a-z ]*?)((?: +\d+){8})$", text, re.M)}
+
+
+def test_lvsd_keeps_its_promises_beside_haproxy(tmp_path):
+    done = demo("--picture", tmp_path / "demo.svg")
     assert done.returncode == 0, done.stderr
-    assert len(re.findall(r"^  ok    ", done.stdout, re.M)) == 6
-    assert "FAILED" not in done.stdout
-    for event in ("s2: its web server is killed", "d1 sees that s2 is down", "s2 answers requests again",
-                  "s3: loses power", "d1, the master, loses power", "d2 is master", "d1: comes back and preempts",
-                  "d1: its daemon is killed", "d1: its IPVS is exchanged", "lvsd: 0 of 20 long connections broke"):
-        assert event in done.stdout, event
-    assert re.search(r"^  keepalived: \d+ of 20 long connections broke, their longest pause was \d+ ms", done.stdout, re.M)
-    assert re.search(r"Requests: \d{3,} sent, \d{3,} answered, \d+ failed; the longest time between two answers "
-                     r"was \d+ ms", done.stdout)
+    screen = done.stdout[done.stdout.rindex("lvsd with its own IPVS module"):].splitlines()
+    assert len(screen) <= 24 and max(map(len, screen)) <= 80
+    assert screen[-1].startswith("lvsd has kept all 8 promises")
+    table = rows(done.stdout)
+    assert len(table) == 9 and table["in all"][1:3] == [0, 0]
+    # The clients do notice broken connections, and HAProxy is not set up to fail.
+    assert table["the master loses power"][5:7] == [5, 5] and "HAProxy holds each connection" in done.stdout
+    assert table["its configuration is reloaded"][5:7] == table["its balancer is upgraded"][5:7] == [0, 0]
+    drawn = ElementTree.parse(tmp_path / "demo.svg").iter("{http://www.w3.org/2000/svg}text")
+    assert ["".join(line.itertext()).rstrip() for line in drawn] == [line for line in screen if line]
 
 
-def test_keeping_the_cluster_needs_a_terminal():
-    done = demo("--keep")
-    assert done.returncode == 125
-    assert "needs a terminal" in done.stderr
+@pytest.mark.parametrize("options, told", [(["--keep"], "needs a terminal"),
+                                           (["--ipvs", "stock", "--forward", "fullnat"], "use --forward dr or nat"),
+                                           (["--picture", "/nowhere/demo.svg"], "no directory /nowhere")],
+                         ids=["keep", "fullnat", "picture"])
+def test_a_demo_that_cannot_work_does_not_begin(options, told):
+    done = demo(*options)
+    assert done.returncode == 125 and told in done.stderr

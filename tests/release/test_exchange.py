@@ -32,4 +32,4 @@ def test_no_connection_breaks(tmp_path):
     print(master, rest)
     assert [one.returncode for one in machines] == [0, 0]
     assert "Another director is master now." in master
-    assert "0 of 20 long connections broke" in rest
+    assert "0 of 10 long connections broke" in rest

@@ -7,29 +7,34 @@
     load.py       the client's load and what it reports
     streams.py    downloads and sessions that last
     story.py      what happens, and what must be seen
+    summary.py    the last screen, and its picture
     display.py    what is shown meanwhile
 """
 
 import sys
+from pathlib import Path
 
 from .. import build, packages
 from ..machine import vm
-from ..paths import BUILD, TESTS, bin_dir
+from ..paths import TESTS
 from ..say import LabError, say
 
 TIMEOUT = 1200.0
 
 
-def run(kernel: str, ipvs: str, keep: bool, director: str, forward: str, icount: bool) -> int:
+def run(kernel: str, ipvs: str, forward: str | None, icount: bool, keep: bool, picture: Path | None) -> int:
     terminal = sys.stdin.isatty() and sys.stdout.isatty()
     if keep and not terminal:
         raise LabError("--keep leaves you in a shell and so needs a terminal")
-    packages.ensure("build", "vm", "cluster", "demo", "compare")
+    if ipvs == "stock" and forward == "fullnat":
+        raise LabError("with the kernel's module, connections of full NAT do not survive a failover; use --forward dr or nat")
+    if picture and not picture.parent.is_dir():
+        raise LabError(f"--picture: there is no directory {picture.parent}")
+    packages.ensure("build", "vm", "cluster", "demo")
     build.build("release", *build.WHAT_RUNS)
-    program = bin_dir() / "lvsd"
-    if director == "lvsd" and not program.exists():
-        raise LabError(f"the build made no {program.relative_to(BUILD.parent)}: this tree has no daemon to show yet")
     say(f"booting the cluster in a virtual machine (Linux {kernel}, {ipvs} IPVS)")
-    options = vm.Options(kernel=kernel, ipvs=ipvs, terminal=terminal, icount=icount, timeout=TIMEOUT if not keep else 1e8)
-    command = ["/usr/bin/python3", str(TESTS / "labkit/demo/__main__.py"), director, forward, *(["--keep"] if keep else [])]
-    return vm.run(options, command)
+    options = vm.Options(kernel=kernel, ipvs=ipvs, terminal=terminal, icount=icount, timeout=TIMEOUT if not keep else 1e8,
+                         shared=[picture.resolve().parent] if picture else [])
+    return vm.run(options, ["/usr/bin/python3", str(TESTS / "labkit/demo/__main__.py"), ipvs,
+                            forward or ("fullnat" if ipvs == "bundled" else "dr"), str(picture.resolve()) if picture else "",
+                            *(["--keep"] if keep else [])])

@@ -1,16 +1,22 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The daemon that runs on the directors: lvsd, or keepalived to compare with. Each kind writes the configuration, starts the
-daemon and reads its state; the story knows neither."""
+"""The programs on the directors: lvsd, or its peers. Each kind writes the configuration, starts the programs and reads their
+state; the story knows neither."""
 
+import csv
 import json
+import os
+import re
 import shutil
 import signal
+import socket
 import threading
 import time
 from dataclasses import dataclass, field
+from pathlib import Path
 
 from ..dbus_peer import Peer
 from ..topology import SERVER
+from ..waiting import wait_for
 from . import streams
 
 ADVERT_MS = 100
@@ -18,6 +24,8 @@ CHECK_INTERVAL_S = 1.0
 CHECK_TIMEOUT_S = 0.5
 FALL = 2
 PORT = 80
+STEADY = "s1"  # has the downloads and the database, and never fails
+LASTING = {"files": streams.PORT, "database": streams.DATABASE_PORT}
 
 # Object, interface and method of lvsd/dbus/api.md.
 DESCRIBE = ("/org/linuxvirtualserver/Lvsd1", "org.linuxvirtualserver.Lvsd1.Manager", "Describe")
@@ -31,67 +39,85 @@ class View:
     servers: dict = field(default_factory=dict)  # name of the server: "up", "down"...
 
 
-class Lvsd:
+class Director:
+    """The common part. A kind has start, reload, upgrade, crash, recover, leave, stop and view."""
+
+    name = ""
+    why_broken = ""  # the summary says this if long connections broke
+
+    def __init__(self, cluster, node, priority: int, forward: str):
+        self.cluster, self.node, self.priority, self.forward = cluster, node, priority, forward
+        self.vip, self.gateway = cluster.topology.vip, cluster.topology.gateway
+        self.steady = cluster[STEADY].address()
+        self.by_address = {f"{server.address()}:{PORT}": server.name for server in cluster.with_role(SERVER)}
+        self.weight = 1  # all web servers have it; a reload changes it
+
+    def _write(self, name: str, text: str) -> Path:
+        (self.node.directory / name).write_text(text)
+        return self.node.directory / name
+
+    def _version(self, program: str) -> str:
+        done = self.node.run([program, "-v"])
+        return program + " " + re.search(r"\d+\.\d+\.\d+", done.stdout + done.stderr)[0]
+
+
+class Lvsd(Director):
     name = "lvsd"
 
-    def __init__(self, cluster, node, priority: int):
-        self.cluster = cluster
-        self.node = node
-        self.priority = priority
-        self.socket = node.directory / "lvsd.sock"
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.socket = self.node.directory / "lvsd.sock"
         self.peer: Peer | None = None
         self.program, self.process = "lvsd", None
-        self.by_address = {f"{server.address()}:{PORT}": server.name for server in cluster.with_role(SERVER)}
-        (node.directory / "lvsd.toml").write_text(self._config())
 
-    def _config(self) -> str:
-        topology = self.cluster.topology
-        vip = topology.vip
-        inside = f', {{ address = "{topology.gateway}/24", dev = "eth1" }}' if topology.gateway else ""
-        servers = ", ".join(f'"{address}"' for address in self.by_address)
-        forward = "nat" if topology.gateway else "dr"
-        return f"""\
+    def _configure(self) -> Path:
+        inside = f', {{ address = "{self.gateway}/24", dev = "eth1" }}' if self.gateway else ""
+        servers = ", ".join(f'{{ address = "{address}", weight = {self.weight} }}' for address in self.by_address)
+        lasting = "".join(f'[virtual_service.{name}]\naddress = "{self.vip}:{port}"\nservers = ["{self.steady}:{port}"]\n'
+                          for name, port in LASTING.items())
+        return self._write("lvsd.toml", f"""\
+service_defaults = {{ forward = "{self.forward}", scheduler = "rr" }}
+
 [virtual_router.web]
 interface = "eth0"
 vrid = 51
 priority = {self.priority}
 advert_interval = "{ADVERT_MS}ms"
-addresses = ["{vip}/24"{inside}]
+addresses = ["{self.vip}/24"{inside}]
 
 [virtual_service.web]
-address = "{vip}:{PORT}"
-scheduler = "rr"
-forward = "{forward}"
+address = "{self.vip}:{PORT}"
 servers = [{servers}]
 check = {{ kind = "http", path = "/healthz", interval = "{CHECK_INTERVAL_S:g}s", \
 timeout = "{CHECK_TIMEOUT_S * 1000:g}ms", rise = 1, fall = {FALL} }}
 
-[virtual_service.streams]
-address = "{vip}:{streams.PORT}"
-scheduler = "rr"
-forward = "{forward}"
-servers = [{servers.replace(f":{PORT}", f":{streams.PORT}")}]
-"""
+{lasting}""")
 
     def start(self) -> None:
         state = self.node.directory / "state"
         state.mkdir(exist_ok=True)
-        self.process = self.node.start("lvsd", [self.program, "--config", self.node.directory / "lvsd.toml", "--socket",
-                                                self.socket, "--state-dir", state])
+        self.process = self.node.start("lvsd", [self.program, "--config", self._configure(), "--socket", self.socket,
+                                                "--state-dir", state])
 
-    def crash(self) -> None:
-        self.process.stop(signal.SIGKILL)
+    recover = start
 
-    def end_for_restart(self) -> None:
-        self.process.stop(signal.SIGUSR2)
+    def reload(self) -> None:
+        self.weight += 1
+        self._configure()
+        self.node.run(["lvsctl", "--socket", self.socket, "apply", "--local"])
 
-    def install_anew(self) -> None:
-        """New files, as a package brings them."""
+    def upgrade(self) -> None:
+        """New files and a restart, as its package does."""
         folder = self.node.directory / "upgrade"
         folder.mkdir()
         for name in ("lvsd", "lvsd-checker"):
             shutil.copy(shutil.which(name), folder)
         self.program = folder / "lvsd"
+        self.process.stop(signal.SIGUSR2)
+        self.start()
+
+    def crash(self) -> None:
+        self.process.stop(signal.SIGKILL)
 
     def leave(self) -> None:
         """As lvsd-ipvs(8) does before it unloads the module."""
@@ -121,24 +147,46 @@ servers = [{servers.replace(f":{PORT}", f":{streams.PORT}")}]
         return View(roles[0] if roles else "unknown", servers)
 
 
-class Keepalived:
-    """The same cluster with keepalived; it has no status to ask for, so the kernel is asked."""
+class Keepalived(Director):
+    """keepalived with IPVS and its synchronisation. It has no status to ask for, so the kernel is asked."""
 
     name = "keepalived"
+    why_broken = ("keepalived removes its IPVS services when it ends, and the backup learns of connections only at "
+                  "intervals.")
 
-    def __init__(self, cluster, node, priority: int):
-        self.cluster = cluster
-        self.node = node
-        self.priority = priority
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
         self.process = None
-        self.by_address = {f"{server.address()}:{PORT}": server.name for server in cluster.with_role(SERVER)}
-        (node.directory / "keepalived.conf").write_text(self._config())
+
+    def versions(self) -> str:
+        return self._version("keepalived")
+
+    def _router(self, settings: str = "", tracker: str = "") -> str:
+        inside = f"\n    {self.gateway}/24 dev eth1" if self.gateway else ""
+        return f"""\
+global_defs {{
+  vrrp_version 3
+  {settings}
+}}
+vrrp_instance web {{
+  interface eth0
+  virtual_router_id 51
+  priority {self.priority}
+  advert_int {ADVERT_MS / 1000:g}
+  virtual_ipaddress {{
+    {self.vip}/24{inside}
+  }}
+  {tracker}
+}}
+"""
 
     def _config(self) -> str:
-        topology = self.cluster.topology
-        vip = topology.vip
-        inside = f"\n    {topology.gateway}/24 dev eth1" if topology.gateway else ""
-        servers = "\n".join(f"""  real_server {address.replace(':', ' ')} {{
+        def service(port: int, servers: str) -> str:
+            return (f"virtual_server {self.vip} {port} {{\n  delay_loop {CHECK_INTERVAL_S:g}\n  lb_algo rr\n"
+                    f"  lb_kind {self.forward.upper()}\n  protocol TCP\n  inhibit_on_failure\n{servers}}}\n")
+
+        web = "".join(f"""  real_server {address.replace(':', ' ')} {{
+    weight {self.weight}
     HTTP_GET {{
       url {{
         path /healthz
@@ -148,73 +196,138 @@ class Keepalived:
       retry {FALL - 1}
       delay_before_retry {CHECK_INTERVAL_S:g}
     }}
-  }}""" for address in self.by_address)
-        kind = "NAT" if topology.gateway else "DR"
-        others = "\n".join(f"  real_server {address.partition(':')[0]} {streams.PORT} {{\n  }}" for address in self.by_address)
-        return f"""\
-global_defs {{
-  vrrp_version 3
-  lvs_sync_daemon eth0 id 51
-}}
-vrrp_instance web {{
-  interface eth0
-  virtual_router_id 51
-  priority {self.priority}
-  advert_int {ADVERT_MS / 1000:g}
-  virtual_ipaddress {{
-    {vip}/24{inside}
   }}
-}}
-virtual_server {vip} {PORT} {{
-  delay_loop {CHECK_INTERVAL_S:g}
-  lb_algo rr
-  lb_kind {kind}
-  protocol TCP
-  inhibit_on_failure
-{servers}
-}}
-virtual_server {vip} {streams.PORT} {{
-  lb_algo rr
-  lb_kind {kind}
-  protocol TCP
-{others}
-}}
-"""
+""" for address in self.by_address)
+        lasting = "".join(service(port, f"  real_server {self.steady} {port} {{\n  }}\n") for port in LASTING.values())
+        return self._router("lvs_sync_daemon eth0 id 51") + service(PORT, web) + lasting
 
     def start(self) -> None:
-        directory = self.node.directory
-        pids = [word for option in ("-p", "-r", "-c") for word in (option, directory / f"pid{option}")]
+        pids = [word for option in ("-p", "-r", "-c") for word in (option, self.node.directory / f"pid{option}")]
         for pid in pids[1::2]:
             pid.unlink(missing_ok=True)
-        self.process = self.node.start("keepalived", ["keepalived", "-n", "-l", "-f", directory / "keepalived.conf", *pids])
+        config = self._write("keepalived.conf", self._config())
+        self.process = self.node.start("keepalived", ["keepalived", "-n", "-l", "-f", config, *pids])
 
-    def stop(self) -> None:
-        if self.process.alive():
-            self.process.stop(signal.SIGTERM, 30)
+    recover = start
+
+    def reload(self) -> None:
+        self.weight += 1
+        self._write("keepalived.conf", self._config())
+        self.process.send(signal.SIGHUP)
+
+    def upgrade(self) -> None:
+        """Its package restarts it."""
+        self.stop()
+        self.start()
 
     def crash(self) -> None:
         self.node.kill_all()
 
-    def install_anew(self) -> None:
-        """Its package only restarts it, too."""
+    def leave(self) -> None:
+        self.stop()
 
-    end_for_restart = leave = stop
+    def stop(self) -> None:
+        if self.process and self.process.alive():
+            self.process.stop(signal.SIGTERM, 30)
 
     def view(self) -> View:
-        if not any(process.alive() for process in self.node.processes):
+        if not (self.process and self.process.alive()):
             return View()
-        role = "master" if self.cluster.topology.vip in self.node.addresses() else "backup"
-        table = self.node.run(["ipvsadm", "-Sn"]).stdout
-        servers = {}
-        for line in table.splitlines():
-            words = line.split()
-            if words and words[0] == "-a" and words[2].endswith(f":{PORT}"):
-                weight = int(words[words.index("-w") + 1])
-                servers[self.by_address[words[words.index("-r") + 1]]] = "up" if weight > 0 else "down"
-        return View(role, servers)
+        return View("master" if self.vip in self.node.addresses() else "backup", self._servers())
+
+    def _servers(self) -> dict:
+        rows = (line.split() for line in self.node.run(["ipvsadm", "-Sn"]).stdout.splitlines())
+        return {self.by_address[row[row.index("-r") + 1]]: "up" if int(row[row.index("-w") + 1]) > 0 else "down"
+                for row in rows if row[0] == "-a" and row[2].endswith(f":{PORT}")}
 
 
-KINDS = {kind.name: kind for kind in (Lvsd, Keepalived)}
+class Haproxy(Keepalived):
+    """HAProxy as its management guide has it: master and worker, seamless reloads, and retries on another server.
+    keepalived moves the address, also when HAProxy has gone."""
+
+    name = "keepalived + HAProxy"
+    why_broken = ("HAProxy holds each connection in sockets of one process. No other director or process can take them "
+                  "over; only a reload lets them finish.")
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.proxy = None
+        self.stats = self.node.directory / "stats.sock"
+
+    def versions(self) -> str:
+        return f"{super().versions()} with {self._version('haproxy')}"
+
+    def _config(self) -> str:
+        """track_process gets no events in a network namespace. A file is as fast: a unit's ExecStopPost can write it."""
+        return (f"vrrp_track_file balancer {{\n  file {self.node.directory}/gone\n  weight 0\n}}\n" +
+                self._router(tracker="track_file {\n    balancer\n  }"))
+
+    def _configure_proxy(self) -> Path:
+        web = "".join(f"    server {name} {address} weight {self.weight} check\n" for address, name in self.by_address.items())
+        lasting = "".join(f"listen {name}\n    bind {self.vip}:{port}\n    server {STEADY} {self.steady}:{port}\n"
+                          for name, port in LASTING.items())
+        return self._write("haproxy.cfg", f"""\
+global
+    maxconn 2000
+    stats socket {self.stats} level admin expose-fd listeners
+defaults
+    timeout connect {CHECK_TIMEOUT_S * 1000:g}ms
+    timeout check {CHECK_TIMEOUT_S * 1000:g}ms
+    timeout client 1h
+    timeout server 1h
+    retries 3
+    option redispatch 1
+listen web
+    bind {self.vip}:{PORT}
+    mode http
+    balance roundrobin
+    timeout server 2s
+    retry-on all-retryable-errors
+    option httpchk GET /healthz
+    default-server inter {CHECK_INTERVAL_S:g}s rise 1 fall {FALL}
+{web}{lasting}""")
+
+    def start(self) -> None:
+        self.node.sysctl({"net.ipv4.ip_nonlocal_bind": 1})
+        self.recover()
+        super().start()
+
+    def recover(self) -> None:
+        self.proxy = self.node.start("haproxy", ["haproxy", "-W", "-db", "-f", self._configure_proxy()])
+        wait_for(self._servers, 30, "HAProxy runs", 0.1)
+        self._write("gone", "0")
+
+    def reload(self) -> None:
+        self.weight += 1
+        self._configure_proxy()
+        self.upgrade()
+
+    def upgrade(self) -> None:
+        """Its package reloads it, which starts the new program."""
+        worker = self._ask("show info").partition("Pid:")[2].split()[0]
+        self.proxy.send(signal.SIGUSR2)
+        wait_for(lambda: self._ask("show info").partition("Pid:")[2].split()[0] != worker, 30, "a new worker runs", 0.1)
+
+    def crash(self) -> None:
+        os.killpg(self.proxy.popen.pid, signal.SIGKILL)
+        self._write("gone", "1")
+        self.proxy.popen.wait()
+
+    def stop(self) -> None:
+        super().stop()
+        if self.proxy and self.proxy.alive():
+            self.proxy.stop(signal.SIGTERM)
+
+    def _ask(self, command: str) -> str:
+        with socket.socket(socket.AF_UNIX) as stats:
+            stats.settimeout(5)
+            stats.connect(str(self.stats))
+            stats.sendall(command.encode() + b"\n")
+            return stats.makefile().read()
+
+    def _servers(self) -> dict:
+        rows = csv.DictReader(self._ask("show stat web 4 -1").splitlines())  # 4: only the servers
+        return {row["svname"]: row["status"].split()[0].lower() for row in rows}
 
 
 class Watcher:

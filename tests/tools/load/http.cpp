@@ -18,9 +18,9 @@ constexpr std::uint64_t kReportToken = ~0ULL;
 
 // The value of a response's header field, or an empty string.
 std::string field(const std::string& response, const std::string& name) {
-    const std::size_t start = response.find("\r\n" + name + ": ");
-    if (start == std::string::npos) return {};
-    const std::size_t value = start + name.size() + 4;
+    const char* start = strcasestr(response.c_str(), ("\r\n" + name + ": ").c_str());  // a proxy may change the case
+    if (start == nullptr) return {};
+    const std::size_t value = static_cast<std::size_t>(start - response.c_str()) + name.size() + 4;
     return response.substr(value, std::min<std::size_t>(response.find("\r\n", value) - value, 32));
 }
 
