@@ -59,6 +59,9 @@ void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
          {fmt::format("{}; checks: {}", ipvs_text(daemon.ipvs, daemon.totals.services != 0),
                       worker_text(daemon.worker))},
          view.width);
+    if (daemon.ipvs.module == "stock" && daemon.ipvs.services != 0)
+        wrap(out, {"lvsd-ipvs-dkms would add: a fast path, retries, failover of all connections", Style::dim},
+             view.width);
     if (!cluster.peers.empty() && !cluster.authenticated)
         wrap(out, {"the cluster link is not authenticated: see lvsctl cluster init", Style::dim}, view.width);
     for (const auto& note : daemon.notes)

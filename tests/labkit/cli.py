@@ -7,10 +7,10 @@ import signal
 import sys
 from pathlib import Path
 
-from . import bench, build, demo, packages, releases, workshop
+from . import bench, build, demo, packages, releases, repository, workshop
 from .machine import modules, vm
 from .machine.kernels import NAMES
-from .paths import CACHE, TESTS
+from .paths import BUILD, CACHE, TESTS
 from .runner import testing
 from .say import LAB_FAILED, LabError, say
 
@@ -53,6 +53,7 @@ def _parser() -> argparse.ArgumentParser:
     _add_run(commands)
     _add_shell(commands)
     _add_bench(commands)
+    _add_packages(commands)
     return parser
 
 
@@ -99,22 +100,23 @@ def _add_shell(commands) -> None:
 
 def _add_demo(commands) -> None:
     parser = commands.add_parser(
-        "demo", help="watch a cluster lose a server and a director, and go on",
-        description="Builds what is missing, boots two directors, three web servers and a client in one virtual "
-        "machine, and shows live what happens while servers and the master director are lost and come back, and "
-        "while lvsd is killed, restarted and upgraded. Then it does the same to a master with keepalived. Exits "
-        "0 only if everything happened in time.")
-    parser.add_argument("--keep", action="store_true", help="leave a shell in the running cluster at the end")
+        "demo", help="watch a cluster lose servers and a director, beside keepalived with HAProxy",
+        description="Builds what is missing, and boots two directors, three servers and a client in one virtual machine. "
+        "It shows live what short requests, downloads and database sessions notice while servers and the master are lost, "
+        "and while lvsd is reloaded, upgraded and killed. Then it does the same to keepalived with HAProxy, or with dr and "
+        "nat to keepalived alone. Exits 0 only if lvsd has kept its promises.")
+    end = parser.add_mutually_exclusive_group()
+    end.add_argument("--keep", action="store_true", help="leave a shell in the running cluster, and compare with nothing")
+    end.add_argument("--picture", type=Path, metavar="FILE", help="also write the summary as SVG")
     parser.add_argument("--kernel", choices=NAMES, default="6.1", help="default 6.1")
-    parser.add_argument("--ipvs", choices=("stock", "bundled"), default="stock", help="default stock")
-    parser.add_argument("--director", choices=("lvsd", "keepalived"), default="lvsd",
-                        help="what runs on the directors; keepalived to compare")
-    parser.add_argument("--forward", choices=("dr", "nat"), default="dr",
-                        help="how packets reach the servers; default dr")
+    parser.add_argument("--ipvs", choices=("bundled", "stock"), default="bundled",
+                        help="lvsd's IPVS module (the default), or the kernel's")
+    parser.add_argument("--forward", choices=("fullnat", "dr", "nat"),
+                        help="how packets reach the servers; default fullnat, and dr with the kernel's module")
     parser.add_argument("--icount", action="store_true",
                         help="the machine's clock counts instructions: it bears 500 requests a second, but runs slower than real time")
-    parser.set_defaults(function=lambda options: demo.run(options.kernel, options.ipvs, options.keep,
-                                                          options.director, options.forward, options.icount))
+    parser.set_defaults(function=lambda options: demo.run(options.kernel, options.ipvs, options.forward, options.icount,
+                                                          options.keep, options.picture))
 
 
 def _add_test(commands) -> None:
@@ -124,7 +126,7 @@ def _add_test(commands) -> None:
         "`, N skipped`). Exits 0 only if none failed. Logs stay in build/test-logs.")
     sizes = parser.add_mutually_exclusive_group()
     for name, text in (("quick", "only what takes seconds and needs no virtual machine"),
-                       ("full", "only the tests that CI runs after the plain command; 30 to 67 minutes"),
+                       ("full", "only the slower tests, which the plain command leaves out; 30 to 67 minutes"),
                        ("long", "every test, for before a release; hours")):
         sizes.add_argument(f"--{name}", dest="run", action="store_const", const=name, default="short", help=text)
     parser.add_argument("--on", choices=releases.SUITES, default=releases.here(), help="build and test in a root of this "
@@ -139,7 +141,19 @@ def _add_bench(commands) -> None:
                                  "runs all.")
     parser.add_argument("name", nargs="?", metavar="NAME")
     parser.add_argument("--json", action="store_true", help="results as JSON on stdout")
-    parser.set_defaults(function=lambda options: bench.run(options.name, options.json))
+    parser.add_argument("--record", action="store_true", help="put the results into etc/doc/performance.md; for "
+                        "kernel and layer7")
+    parser.set_defaults(function=lambda options: bench.run(options.name, options.json, options.record))
+
+
+def _add_packages(commands) -> None:
+    parser = commands.add_parser(
+        "packages", help="build the Debian packages as a repository for apt",
+        description="Builds lvsd, lvsd-ipvs-dkms and cockpit-lvsd for Debian 12 and 13 into FOLDER/RELEASE, and prints the "
+        "line of a sources.list for each. It does not sign the repository.")
+    parser.add_argument("--on", choices=releases.SUITES, help="only for this release")
+    parser.add_argument("folder", nargs="?", type=Path, default=BUILD / "apt", metavar="FOLDER", help="default build/apt")
+    parser.set_defaults(function=lambda options: repository.run(options.folder, [options.on] if options.on else releases.SUITES))
 
 
 def machine_options(options, terminal: bool = False) -> vm.Options:

@@ -30,9 +30,9 @@ GROUPS = {
     "module": ("make", "gcc", "kmod", "xz-utils", "libelf-dev"),
     "debug-kernel": ("make", "gcc-12", "bison", "flex", "bc", "libelf-dev", "libssl-dev", "kmod", "xz-utils", "perl"),
     "sparse": ("sparse",),
-    "demo": ("ipvsadm",),
+    "demo": ("ipvsadm", "keepalived", "haproxy", "redis-server"),
     "root": ("mmdebstrap",),
-    "package": ("file", "dpkg-dev", "fakeroot"),
+    "package": ("file", "dpkg-dev", "fakeroot", "apt-utils"),
     "check-package": ("lintian", "mandoc"),
     "compare": ("keepalived", "apache2-utils", "nghttp2-server", "python3-cryptography"),
     "peers": ("haproxy", "nginx-light"),  # bench/layer7.py needs them in each release

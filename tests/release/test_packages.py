@@ -2,14 +2,13 @@
 """The Debian packages, in a Debian that has never seen lvsd: installed, booted, upgraded, removed, purged. This file tries
 them on this machine's release, test_packages_other.py on the other one."""
 
-import os
 import re
 import subprocess
 from pathlib import Path
 
 import pytest
 
-from labkit import cleanroot, releases, roots, workshop
+from labkit import cleanroot, releases, roots
 from labkit.machine import kernels
 from labkit.paths import ROOT
 
@@ -34,27 +33,36 @@ def release() -> str:
 
 
 @pytest.fixture(scope="module")
-def packages(release) -> list[Path]:
-    cache = dict(os.environ, CCACHE_BASEDIR=str(ROOT), CCACHE_NOHASHDIR="1")
-    for words in (("--preset", "release"), ("--build", "--preset", "release", "--target", "package")):
-        run(*workshop.in_tree(release, ("build", "package"), "cmake", *words), timeout=3000, env=cache)
-    made = sorted((workshop.build_folder(release) / "release/packages").glob("*.deb"))
+def repository(release, tmp_path_factory) -> Path:
+    folder = tmp_path_factory.mktemp("apt")
+    assert f"deb [trusted=yes] file:{folder / release} ./" in run(COMMAND, "packages", "--on", release, folder, timeout=3000)
+    return folder / release
+
+
+@pytest.fixture(scope="module")
+def packages(repository) -> list[Path]:
+    made = sorted(repository.glob("*.deb"))
     assert {path.name.split("_")[0] for path in made} == set(CONTENTS)
     return made
 
 
 @pytest.fixture(scope="module")
-def installed(release, packages, tmp_path_factory):
+def installed(release, repository, tmp_path_factory):
     """A clean root with lvsd and its module, which is built for every kernel of the lab."""
-    packages = [package for package in packages if package.name.startswith("lvsd")]
     root = cleanroot.ensure(kernels.of(release))
     with roots.overlay(root, tmp_path_factory.mktemp("installed")) as merged:
-        for package in packages:
-            run("cp", package, merged / "root")
         run("cp", STORY, merged / "root/story.sh")
-        names = [f"/root/{package.name}" for package in packages]
-        roots.chroot(merged, "apt-get", "-q", "-y", "--no-install-recommends", "install", *names)
+        run("cp", *repository.iterdir(), merged / "root")
+        (merged / "etc/apt/sources.list.d/local.list").write_text("deb [trusted=yes] file:/root ./\n")
+        roots.chroot(merged, "apt-get", "-q", "update")
+        roots.chroot(merged, "apt-get", "-q", "-y", "--no-install-recommends", "install", "lvsd", "lvsd-ipvs-dkms")
         yield merged
+
+
+def test_lvsd_recommends_the_module(repository):
+    (package,) = repository.glob("lvsd_*.deb")
+    assert "lvsd-ipvs-dkms" in run("dpkg-deb", "-f", package, "Recommends")
+    assert f"Filename: ./{package.name}" in (repository / "Packages").read_text()
 
 
 def test_lintian_finds_no_error(packages):

@@ -28,6 +28,7 @@ TEST(CtlStatus, ReadsAtAGlance) {
         "director1 is master; lvsd 0.1.0, up 1m40s\n"
         "lvsd on lb-b was stopped 1m ago\n"
         "IPVS: stock 1.2.1, 1 services, 2 servers, connections shared on eth1; checks: running\n"
+        "lvsd-ipvs-dkms would add: a fast path, retries, failover of all connections\n"
         "configuration 2 from /etc/lvsd/lvsd.toml\n"
         "\n"
         "ALERTS\n"
@@ -142,7 +143,7 @@ TEST(CtlStatus, TenThousandServersInTime) {
     const auto begin = std::chrono::steady_clock::now();
     const auto text = render_status(snapshot, {true, state::at(100)});
     const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::steady_clock::now() - begin);
-    EXPECT_EQ(std::ranges::count(text, '\n'), 4 + 2 + 4 + 4 + 10000 + 2 + 12000);
+    EXPECT_EQ(std::ranges::count(text, '\n'), 5 + 2 + 4 + 4 + 10000 + 2 + 12000);
     std::printf("table of 10,000 servers: %ld ms\n", static_cast<long>(ms.count()));
 }
 
