@@ -149,6 +149,14 @@ def cost(url: str, count: int, *options: str, clients: int = 1, streams: int = 1
     return of
 
 
+def handshakes(proxy) -> tuple[float]:
+    """The microseconds of a full handshake of TLS 1.3 with one request."""
+    before, rounds, clients = proxy.nanoseconds(), scaled(10), 50
+    for _ in range(rounds):
+        h2load(proxy, "https:/1k", clients, f"-c{clients}", "--h1")
+    return ((proxy.nanoseconds() - before) / (rounds * clients) / 1e3,)
+
+
 def grpc_connections(proxy) -> tuple[int]:
     before = proxy.connections_opened()
     h2load(proxy, "https:/grpc/call.grpc", 1000, "-m100", "-dgrpc/call.grpc", fields=GRPC)
@@ -286,6 +294,9 @@ LOADS = [
     counted("browser: HTTP/2, 1 stream", "0.80", "https:/1k", 1000, clients=8),
     counted("browser: HTTP/2, 100 streams", "0.85", "https:/1k", 1000, streams=100),
     counted("browser: HTTP/1.1 through rules", "0.70", "http:/api/1k", 1000, "--h1", clients=8, profile="rules"),
+    Load({"one core: HTTP/1.1": ("CPU us", "1.0")}, cost("http:/1k", 8000, "--h1", clients=32)),
+    Load({"one core: HTTP/1.1 with TLS": ("CPU us", "1.0")}, cost("https:/1k", 8000, "--h1", clients=32)),
+    Load({"one core: a new TLS connection each": ("CPU us", "1.0")}, handshakes),
     Load({"gRPC: 100 calls at once": ("CPU us", "0.9")}, cost("https:/grpc/call.grpc", 3000, "-dgrpc/call.grpc", streams=100, fields=GRPC)),
     Load({"gRPC: server connections": ("connections", "2 connections")}, grpc_connections, rounds=1, is_fresh=True),
     Load({"bulk: 10 MB down, no TLS": ("CPU us", "1.0")}, cost("http:/10m", 16, "--h1", clients=4), "bulk"),

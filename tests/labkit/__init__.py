@@ -10,6 +10,7 @@ Only Python's standard library is used.
         locking.py, priority.py   one lab at a time, and whose work waits
         packages.py           what it installs
         build.py, progress.py compiles the tree, and how long that will take
+        repository.py         `tests/lab packages`
     Machines and roots
         machine/              a virtual machine, its kernel and its modules
         ipvs_modules.py       IPVS in the running kernel
@@ -33,7 +34,7 @@ Only Python's standard library is used.
         runner/               `tests/lab test`
         fixtures.py           what tests have at hand
         loading.py            Python files outside of packages
-        bench.py              `tests/lab bench`
+        bench/                `tests/lab bench`, and the page of its results
     demo/                     `tests/lab demo`
     selftest/                 tests of the lab that boot machines
 """

@@ -6,6 +6,8 @@
 
 A row is one line of the result, the same keys in every row; numbers with their unit in the key ("gap_ms"). ctx is
 the Context below. Programs of the tree come from ctx.program(NAME). Benchmarks that need IPVS call ctx.vm(), which runs a command in a machine and returns its stdout.
+
+    performance.py   the page of the results
 """
 
 import json
@@ -15,10 +17,11 @@ import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
-from . import build, packages
-from .loading import load
-from .paths import ROOT, TESTS, bin_dir
-from .say import LabError, say
+from .. import build, packages
+from ..loading import load
+from ..paths import ROOT, TESTS, bin_dir
+from ..say import LabError, say
+from . import performance
 
 FOLDER = TESTS / "bench"
 
@@ -49,12 +52,14 @@ class Context:
         return tempfile.TemporaryDirectory(prefix="lvsd-bench-")
 
 
-def run(name: str | None, as_json: bool) -> int:
+def run(name: str | None, as_json: bool, record: bool) -> int:
     known = _known()
     if name is None:
         return _list(known)
     if name != "all" and name not in known:
         raise LabError(f"there is no benchmark '{name}'; there are: {', '.join(known) or 'none yet'}")
+    if record and name not in performance.BENCHMARKS:
+        raise LabError(f"--record takes one of these benchmarks: {', '.join(performance.BENCHMARKS)}")
     packages.ensure("build", "vm", "cluster", "test")
     if build.has_sources():
         build.build("release", *build.WHAT_RUNS)
@@ -64,6 +69,8 @@ def run(name: str | None, as_json: bool) -> int:
     for each in known if name == "all" else [name]:
         say(f"bench {each}: {load(known[each]).HELP}")
         results[each] = load(known[each]).run(context)
+        if record:
+            performance.record(each, results[each])
         if not as_json:
             print_table(each, results[each])
     if as_json:
