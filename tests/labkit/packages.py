@@ -38,6 +38,7 @@ GROUPS = {
     "peers": ("haproxy", "nginx-light"),  # bench/layer7.py needs them in each release
     "browser": ("chromium", "cockpit-bridge", "cockpit-ws", "python3-websocket"),
     "clients": ("chromium", "firefox-esr", "default-jre-headless", "prometheus", "curl"),  # TLS clients, for vm/module/test_late_binding_clients.py
+    "ansible": ("ansible-core", "openssh-client"),  # release/test_ansible.py
     "xdp": ("clang", "libbpf-dev"),
     "test": (
         "python3-pytest", "cpio", "ipvsadm", "keepalived", "nginx-light", "curl", "tcpdump", "dbus", "iputils-arping",

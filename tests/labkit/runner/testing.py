@@ -36,7 +36,7 @@ REPORT_INTERVAL = 30  # seconds
 
 # The groups of packages that each size adds.
 PACKAGES = {"quick": ("sanitized", "cluster", "test"), "short": ("vm", "module"),
-            "full": ("root", "package", "check-package", "servers", "browser"), "long": ("debug-kernel", "clients")}
+            "full": ("root", "package", "check-package", "servers", "browser"), "long": ("debug-kernel", "clients", "ansible")}
 
 # Rough seconds of each step on two processors, until a run has recorded its own; and what empty caches add.
 EXPECTED = {

@@ -203,7 +203,8 @@ def test_the_guide_points_to_files_that_exist(name):
 RUN_ELSEWHERE = {"certificates": "netns/proxy/test_certificates.py", "first-pair": "netns/proxy/test_certificates.py",
                  "cluster": "netns/daemon/test_cluster.py", "mail": "netns/status/test_mail.py",
                  "from-keepalived": "netns/config/test_import.py", "from-haproxy": "netns/config/test_import.py",
-                 "databases": "netns/checks/test_database_guide.py", "kubernetes": "netns/checks/test_kubernetes_guide.py"}
+                 "databases": "netns/checks/test_database_guide.py", "kubernetes": "netns/checks/test_kubernetes_guide.py",
+                 "ansible": "release/test_ansible.py"}
 
 
 def test_no_guide_without_a_cluster_has_commands():
