@@ -18,6 +18,8 @@ from .say import LabError, say
 
 # The daemon, its worker and lvsctl; the lab's own program: what runs in a machine.
 WHAT_RUNS = ("lvsd-all", "lab-load")
+# With these variables, all copies of the tree share their objects in ccache.
+SHARED_CACHE = {"CCACHE_BASEDIR": str(ROOT), "CCACHE_NOHASHDIR": "1"}
 
 
 def has_sources() -> bool:
@@ -39,7 +41,7 @@ def build(preset: str, *targets: str, beside: bool = False) -> None:
 
 
 def _build(preset: str, targets: tuple, beside: bool) -> None:
-    environment = dict(os.environ, CCACHE_BASEDIR=str(ROOT), CCACHE_NOHASHDIR="1", NINJA_STATUS="[%f/%t] ",
+    environment = dict(os.environ | SHARED_CACHE, NINJA_STATUS="[%f/%t] ",
                        GLIBC_TUNABLES="glibc.malloc.hugetlb=1")  # transparent huge pages make clang faster
     if not (BUILD / preset / "build.ninja").exists():
         say(f"configuring build/{preset}")

@@ -12,8 +12,8 @@ import subprocess
 from pathlib import Path
 
 from . import packages, workshop
+from .build import SHARED_CACHE
 from .locking import one_at_a_time
-from .paths import ROOT
 from .say import LabError, say
 
 
@@ -34,10 +34,9 @@ def run(folder: Path, releases: list[str]) -> int:
 def _make(release: str) -> list[Path]:
     made = workshop.build_folder(release) / "release/packages"
     shutil.rmtree(made, ignore_errors=True)
-    environment = dict(os.environ, CCACHE_BASEDIR=str(ROOT), CCACHE_NOHASHDIR="1")
     for words in (("--preset", "release"), ("--build", "--preset", "release", "--target", "package", "-j", os.cpu_count())):
         command = workshop.in_tree(release, ("build", "package"), "cmake", *words)
-        if subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, stdout=2).returncode != 0:
+        if subprocess.run(command, env=os.environ | SHARED_CACHE, stdin=subprocess.DEVNULL, stdout=2).returncode != 0:
             raise LabError(f"cmake failed on {release}; its words are above")
     return sorted(made.glob("*.deb"))
 
