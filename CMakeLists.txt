@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 cmake_minimum_required(VERSION 3.25)
-project(lvsd VERSION 0.1.0 LANGUAGES C CXX)
+project(lvsd VERSION 1.0.0 LANGUAGES C CXX)
 
 option(LVSD_TESTS "build unit, simulation and fuzz-corpus tests" ON)
 option(LVSD_FUZZ "link libFuzzer into the fuzz targets (clang only)" OFF)

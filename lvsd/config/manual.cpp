@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::string_view kHead = R"(.\" SPDX-License-Identifier: GPL-2.0-or-later
 .\" Made from the tables of the parser by lvsd --print-manual; do not edit.
-.TH LVSD.TOML 5 "2026-11-22" "lvsd )" LVSD_VERSION R"(" "File formats"
+.TH LVSD.TOML 5 "2026-12-31" "lvsd )" LVSD_VERSION R"(" "File formats"
 .SH NAME
 lvsd.toml \- configuration of the Linux Virtual Server daemon
 .SH SYNOPSIS
