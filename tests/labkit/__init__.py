@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The code behind tests/lab: packages, builds, virtual machines, clusters of namespaces, and the test runner.
 
-Only Python's standard library is used.
+It needs only Python's standard library, except for terminal.py and the client of HTTP/2 in soak/.
 
     The commands
         cli.py, __main__.py   tests/lab
@@ -35,6 +35,7 @@ Only Python's standard library is used.
         fixtures.py           what tests have at hand
         loading.py            Python files outside of packages
         bench/                `tests/lab bench`, and the page of its results
+        soak/                 `tests/lab bench soak`
     demo/                     `tests/lab demo`
     selftest/                 tests of the lab that boot machines
 """

@@ -14,6 +14,7 @@ import atexit
 import ctypes
 import fcntl
 import itertools
+import json
 import os
 import shutil
 import signal
@@ -215,18 +216,41 @@ class Cluster:
     def __exit__(self, *_) -> None:
         self.remove()
 
-    def unplug(self, name: str) -> None:
-        """Pulls all cables of a node at the bridges' end."""
-        self._set_ports(name, "down")
+    def unplug(self, name: str, link: int | None = None) -> None:
+        """Pulls the cable of one link of a node, or all, at the bridges' end."""
+        self._set_ports(name, "down", link)
+
+    def isolate(self, name: str) -> None:
+        """The bridges no longer forward a node's packets. Its links keep their carrier."""
+        self._set_ports(name, "nomaster")
 
     def plug(self, name: str) -> None:
         """Puts the cables back and waits until the links are running."""
-        self._set_ports(name, "up")
+        self._set_ports(name, "master br0 up")
         wait_for(self._all_links_run, 10.0, f"the links of {name} are running again")
 
-    def _set_ports(self, name: str, state: str) -> None:
+    def rebuild(self, name: str) -> None:
+        """Gives a node a new namespace, as a boot would. Only the MAC addresses stay."""
+        node = self.nodes[name]
+        macs = [(link["ifname"], link["address"]) for link in json.loads(node.run(["ip", "-j", "link", "show", "type", "veth"]).stdout)]
+        _ip([f"link del {interface}" for interface, _ in macs], namespace=node.namespace)
+        _remove([node.namespace])
+        _ip([f"netns add {node.namespace}"])
+        node.sysctl({**COMMON_SYSCTLS, **node.spec.sysctls})
+        _ip([*self._interface_lines(node), *(f"link set {interface} address {mac}" for interface, mac in macs),
+             *_address_lines(node.spec)], namespace=node.namespace)
+        self.plug(name)
+
+    def set_loss(self, percent: float) -> None:
+        """The bridges drop this share of the packets to each node."""
+        for network in self.topology.networks:
+            lines = "".join(f"qdisc replace dev {port} root netem loss {percent}%\n" for port in self._ports(network))
+            subprocess.run(["tc", "-n", self._bridge(network), "-batch", "-"], input=lines, text=True, check=True)
+
+    def _set_ports(self, name: str, state: str, only: int | None = None) -> None:
         for index, link in enumerate(self.topology.named(name).links):
-            _ip([f"link set {name}.{index} {state}"], namespace=self._bridge(link.network))
+            if only in (None, index):
+                _ip([f"link set {name}.{index} {state}"], namespace=self._bridge(link.network))
 
     def logs(self) -> str:
         """The end of every log of the cluster, for a failure's report."""

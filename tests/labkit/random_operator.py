@@ -122,19 +122,19 @@ class Servers:
 
 
 class Unit:
-    """A copy of lvsd.service for one node, with directories of its own."""
+    """A copy of lvsd.service for one node, with directories of its own. `settings` are more lines of [Service]."""
 
-    def __init__(self, node):
+    def __init__(self, node, settings: str = ""):
         self.node, self.name = node, f"lvsd-{node.name}"
         self.file = Path(f"/etc/{self.name}/lvsd.toml")
         self.file.parent.mkdir(exist_ok=True)
         shutil.rmtree(f"/var/lib/{self.name}", ignore_errors=True)
         text = re.sub(r"(/etc/|/run/|Directory=)lvsd\b", rf"\1{self.name}", Path("/usr/lib/systemd/system/lvsd.service").read_text())
         text = re.sub(r"(?m)^(ExecStart|ExecStopPost)=.*", rf"\g<0> --socket /run/{self.name}/lvsd.sock --state-dir /var/lib/{self.name}", text)
+        text = re.sub(r"(?m)^ExecStart=.*", rf"\g<0> --name {node.name}", text)
         text = text.replace("[Service]", f"StartLimitIntervalSec=0\n[Service]\nNetworkNamespacePath=/run/netns/{node.namespace}\n"
-                                         "InaccessiblePaths=/run/dbus")
+                                         f"InaccessiblePaths=/run/dbus\n{settings}")
         Path(f"/run/systemd/system/{self.name}.service").write_text(text)
-        node.run(["nft", f"table inet marks {{ chain in {{ type filter hook prerouting priority mangle; tcp dport {MARKED} meta mark set {MARK}; }}; }}"])
         self.is_running, self.settings = False, self.read_settings()
 
     def systemctl(self, verb: str) -> str:
@@ -161,6 +161,9 @@ class Operator:
         self.cluster, self.random, self.steps = cluster, random.Random(seed), [f"seed {seed}"]
         self.vips = {4: cluster.topology.vip, 6: cluster.topology.vip6}
         self.units = [Unit(node) for node in cluster.with_role(topology.DIRECTOR)]
+        for unit in self.units:
+            unit.node.run(["nft", "table inet marks { chain in { type filter hook prerouting priority mangle; "
+                                  f"tcp dport {MARKED} meta mark set {MARK}; }}; }}"])
         self.is_active = len(self.units) == 3
         self.servers = Servers(cluster, self.vips)
         self.services = {slot: self.new_service() for slot in self.random.sample(SLOTS, 4)}
@@ -204,7 +207,7 @@ class Operator:
 
     def write_files(self) -> None:
         for rank, unit in enumerate(self.units):
-            text = f'[cluster]\nname = "{unit.node.name}"\nkey_file = "{unit.file.with_name("key")}"\n[sync]\ninterface = "eth0"\n'
+            text = f'[cluster]\nkey_file = "{unit.file.with_name("key")}"\n[sync]\ninterface = "eth0"\n'
             text += '[global]\nrestart_lease = "30s"\nmax_removed_percent = 100\n'  # the emulated machine starts lvsd slowly
             text += '[announce]\ntable = 112\nhold_down = "0s"\nleave_timeout = "1s"\n' if self.is_active else (
                 f'[virtual_router.r]\ninterface = "eth0"\nvrid = 51\npriority = {150 - rank}\n'

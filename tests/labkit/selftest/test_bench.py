@@ -30,6 +30,7 @@ SHORT = {
     "layer7": {"LVSD_BENCH_SCALE": "10"},
     "screens": {},
     "sessions": {},
+    "soak": {"LVSD_SOAK_SECONDS": "60"},
     "sync": {"LVSD_BENCH_SCALE": "20"},
     "tcp_proxy": {"LVSD_BENCH_SCALE": "10"},
     "tls_sessions": {},

@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""python3 -m labkit.soak SECONDS SEED FOLDER, in a machine with systemd and our module. The journal goes to FOLDER."""
+
+import collections
+import json
+import re
+import sys
+import time
+from pathlib import Path
+
+from ..cluster import Cluster
+from ..random_operator import install, shell
+from ..say import say
+from ..waiting import NotInTime, wait_for
+from .events import Events
+from .site import PATIENCE_S, Site, network
+from .traffic import Traffic
+from .verdict import UNEXCUSED, excuse
+
+GENTLE_SHARE = 0.25  # In this last part no process is replaced, because a new one would hide the leaks of the old one.
+GROWTH = 1.2  # of memory; lvsd fills its ring of events, and allocators keep what they once needed
+
+
+def row(what: str, found, met="-") -> dict:
+    return {"what": what, "found": found, "met": met}
+
+
+def resources(site: Site) -> dict[str, int]:
+    """The sums of both directors."""
+    pids = [Path(f"/proc/{pid}") for director in site.directors for pid in director.node.pids()]
+    return {"processes": len(pids), "descriptors": sum(len(list((pid / "fd").iterdir())) for pid in pids),
+            "memory in KB": sum(int(re.search(r"RssAnon:\s*(\d+)", (pid / "status").read_text())[1]) for pid in pids)}
+
+
+def resources_at_rest(site: Site) -> dict[str, int]:
+    """The least values of a time in which the proxy has closed its idle connections to servers. Checks come and go."""
+    wait_for(lambda: not any(director.node.run(["ss", "-Htn", "state", "established", "dport", "80"]).stdout
+                             for director in site.directors), PATIENCE_S, "the directors have no connection to a server", 1)
+    samples = [time.sleep(0.3) or resources(site) for _ in range(10)]
+    return {name: min(sample[name] for sample in samples) for name in samples[0]}
+
+
+def soak(site: Site, traffic: Traffic, events: Events, seconds: float) -> list[dict]:
+    traffic.start()
+    for event in (events.apply, events.apply, events.rollback, events.renewed_certificate):  # a rollback needs a history
+        events.happen(event)
+    traffic.stop()
+    before = resources_at_rest(site)
+    traffic.start()
+    begun, reported = time.monotonic(), 0
+    while (share := (time.monotonic() - begun) / seconds) < 1:
+        events.happen(events.random.choice(events.all if share < 1 - GENTLE_SHARE else events.gentle))
+        for failure in traffic.failures[reported:]:
+            say(f"{failure.failed:7.1f}   {excuse(failure, events.losses)}: {failure}")
+            reported += 1
+        say(f"        {share:.0%}, {traffic.answered.total():,} responses")
+    events.end_faults()
+    traffic.stop()
+    return [row(f"{name}, before and after", f"{before[name]:,} and {after:,}", after <= before[name] * (GROWTH if "memory" in name else 1))
+            for name, after in resources_at_rest(site).items()]
+
+
+def traffic_rows(traffic: Traffic, events: Events) -> list[dict]:
+    rows = [row(f"responses: {kind}", count, count > 0) for kind, count in sorted(traffic.answered.items())]
+    rows += [row("slowest response in s", round(traffic.slowest_s, 1)), row("IPVS sessions", traffic.sessions),
+             row("oldest session in s", round(traffic.oldest_session_s))]
+    for title, is_session in (("sessions broken", True), ("requests failed", False)):
+        excuses = collections.Counter({UNEXCUSED: 0})
+        excuses.update(excuse(failure, events.losses) for failure in traffic.failures if bool(failure.server) == is_session)
+        rows += [row(f"{title} {why}", count, count == 0 if why == UNEXCUSED else "-") for why, count in sorted(excuses.items())]
+    return rows
+
+
+def complaints() -> list[dict]:
+    """The module checks at its removal that it has freed everything. The emulator causes the kernel's remark on slow timers."""
+    shell("modprobe -r $(ls /sys/module | grep ^ip_vs_) ip_vs")
+    kernel = [line for line in shell("dmesg --level emerg,alert,crit,err,warn").splitlines() if "hrtimer: interrupt took" not in line]
+    crashes = re.findall(r"(?m)^.*(?:code=dumped|status=\d+/(?:ABRT|SEGV|BUS|SYS)|Watchdog timeout|signal (?!9\b)\d+).*$",
+                         shell("journalctl --no-pager -u 'lvsd-d*'"))
+    for line in kernel + crashes:
+        say(line)
+    return [row("complaints of the kernel", len(kernel), not kernel), row("crashes", len(crashes), not crashes)]
+
+
+def main(seconds: float, seed: int, folder: Path) -> None:
+    install()
+    shell("dmesg --clear")
+    with Cluster(network()) as cluster:
+        site = Site(cluster)
+        site.start()
+        traffic = Traffic(cluster["c1"], site.vip, site.authority)
+        events = Events(site, traffic, seed)
+        try:
+            rows = soak(site, traffic, events, seconds)
+        except AssertionError as error:
+            say(str(error))
+            rows = [row("ended early", "timeout" if isinstance(error, NotInTime) else "error", False)]
+        finally:
+            traffic.stop()
+            shell(f"systemctl stop 'lvsd-d*'; journalctl --no-pager -o short-monotonic > {folder}/soak-journal.log")
+    rows = [row("seconds", round(seconds)), row("seed", seed), *(row(f"events: {name}", count) for name, count in sorted(events.counts.items())),
+            row("failovers", events.failovers), *traffic_rows(traffic, events), *rows, *complaints()]
+    print(json.dumps(rows))
+
+
+main(float(sys.argv[1]), int(sys.argv[2]), Path(sys.argv[3]))

@@ -1,0 +1,134 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Two directors, three servers with nginx, and a client. Directors and servers are on two networks: direct routing uses the outer one."""
+
+import dataclasses
+import json
+import re
+import shutil
+import uuid
+from pathlib import Path
+
+from .. import topology
+from ..random_operator import Unit, shell
+from ..waiting import wait_for
+
+HOST = "www.example.org"
+PORTS = {"NAT": 81, "full NAT": 82, "DR": 80, "UDP": 53, "HTTPS": 443, "HTTP/2": 443}
+PATIENCE_S = 120  # of the operator
+NGINX = """daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
+http { access_log off; keepalive_timeout 1d; keepalive_requests 1000000; server { listen 80; return 200 "NAME\\n"; } }"""
+
+
+def network() -> topology.Topology:
+    nat, dr = topology.nat(), topology.dr()
+    inside = (f"default via {nat.gateway} table 78", "10.78.0.0/24 dev eth1 table 78")
+    return dataclasses.replace(nat, nodes=tuple(
+        dataclasses.replace(dr.named(node.name), routes=inside, links=(topology.Link("outside", dr.named(node.name).links[0].addresses), *node.links))
+        if node.role == topology.SERVER else node for node in nat.nodes))
+
+
+class Director(Unit):
+    """It sees its own folder as /etc/lvsd, so both can have the same file. It has a boot of its own, too."""
+
+    def __init__(self, node):
+        self.boot_id = node.directory / "boot_id"
+        self.boot_id.write_text(f"{uuid.uuid4()}\n")
+        super().__init__(node, f"BindReadOnlyPaths=/etc/lvsd-{node.name}:/etc/lvsd {self.boot_id}:/proc/sys/kernel/random/boot_id")
+
+    def status(self) -> dict:
+        return json.loads(self.lvsctl("status --json"))
+
+    def processes(self) -> dict[int, str]:
+        return {pid: Path(f"/proc/{pid}/comm").read_text().strip() for pid in self.node.pids()}
+
+    def lose_power(self) -> None:
+        """The disk stays as it is now, although systemd runs `lvsd --clean-up`."""
+        state = f"/var/lib/{self.name}"
+        self.systemctl("kill --signal STOP")
+        shell(f"cp -a {state} {state}.kept; systemctl kill --signal KILL {self.name}; systemctl stop {self.name}")
+        self.node.kill_all()
+        shutil.rmtree(state)
+        shutil.move(f"{state}.kept", state)
+        shutil.rmtree(f"/run/{self.name}", ignore_errors=True)
+        self.boot_id.write_text(f"{uuid.uuid4()}\n")
+
+
+class Site:
+    def __init__(self, cluster):
+        self.cluster, self.vip = cluster, cluster.topology.vip
+        self.directors = [Director(node) for node in cluster.with_role(topology.DIRECTOR)]
+        self.servers = cluster.with_role(topology.SERVER)
+        self.authority, self.serial = cluster.directory / "ca.pem", 0
+        self.dead, self.drained = "", ""  # names of servers
+
+    def start(self) -> None:
+        self._openssl(f"-subj /CN=authority -keyout ca.key -out {self.authority}")
+        for server in self.servers:
+            server.run(["ip", "rule", "add", "from", "10.78.0.0/24", "table", "78"])
+            self.start_server(server)
+        shell("systemctl daemon-reload")
+        self.renew_certificate(*self.directors)
+        for director in self.directors:
+            shell(f"umask 077; echo {'5a' * 32} > {director.file.with_name('key')}")
+            director.file.write_text(self.configuration("rr", [1, 1, 1]))
+            director.systemctl("start")
+        self.wait_until_well()
+
+    def start_server(self, server) -> None:
+        (server.directory / "nginx.conf").write_text(NGINX.replace("NAME", server.name))
+        server.start("nginx", ["nginx", "-p", server.directory, "-c", "nginx.conf"])
+        server.serve("udp", f"{server.address(link=1)}:53")
+
+    def _openssl(self, options: str) -> None:
+        shell(f"cd {self.cluster.directory}; umask 077; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 {options}")
+
+    def renew_certificate(self, *directors: Director) -> None:
+        self.serial += 1
+        self._openssl(f"-subj /CN={HOST} -addext subjectAltName=DNS:{HOST} -CA ca.pem -CAkey ca.key -set_serial {self.serial} -keyout - > new.pem")
+        for director in directors:
+            shutil.copy(self.cluster.directory / "new.pem", director.file.with_name("new")).rename(director.file.with_name("site.pem"))
+
+    def configuration(self, scheduler: str, weights: list[int]) -> str:
+        def servers(link: int, port: int) -> str:
+            return "servers = [" + ", ".join(f'{{ address = "{server.address(link=link)}:{port}", weight = {weight} }}'
+                                             for server, weight in zip(self.servers, weights)) + "]"
+
+        def service(kind: str) -> str:
+            return f'virtual_service.{re.sub(" ", "", kind.lower())} = {{ address = "{self.vip}:{PORTS[kind]}"'
+
+        return f"""\
+global.restart_lease = "30s"  # the emulated machine starts lvsd slowly
+cluster.key_file = "/etc/lvsd/key"
+virtual_router.web = {{ interface = "eth0", vrid = 51, preempt = false, addresses = ["{self.vip}/24", "{self.cluster.topology.gateway}/24 dev eth1"] }}
+service_defaults = {{ scheduler = "{scheduler}", check = {{ kind = "http", port = 80, interval = "2s", timeout = "2s" }} }}
+{service("NAT")}, forward = "nat", {servers(1, 80)} }}
+{service("full NAT")}, forward = "fullnat", {servers(1, 80)} }}
+{service("DR")}, forward = "dr", {servers(0, 80)} }}
+{service("UDP")}, protocol = "udp", forward = "fullnat", {servers(1, 53)} }}
+{service("HTTPS")}, certificates = ["/etc/lvsd/site.pem"], routes = [{{ {servers(1, 80)} }}] }}
+"""
+
+    def master(self) -> Director:
+        holder, = (director for director in self.directors if self.vip in director.node.addresses())
+        return holder
+
+    def wait_until_well(self) -> None:
+        wait_for(self._is_well, PATIENCE_S, "the directors are well", 1)
+
+    def _is_well(self) -> bool:
+        """There is one master, each director could take over, and both know the true state of every server."""
+        name_of = {server.address(link=link): server.name for server in self.servers for link in (0, 1)}
+        roles = []
+        for director in self.directors:
+            status = director.status()
+            roles += [instance["state"] for instance in status["routers"][0]["instances"]]
+            cluster, alerts = status["cluster"], status["daemon"]["concerns"]
+            assert [(peer["ready"], peer["same_config"]) for peer in cluster["peers"]] == [(True, True)], cluster["peers"]
+            assert [member["connected"] for member in cluster["members"]] == [True], cluster["members"]
+            assert all(self.dead and alert["kind"] == "server-down" for alert in alerts), alerts
+            for server in (server for service in status["services"] for server in service["servers"]):
+                name = name_of[server["address"].partition(":")[0]]
+                assert (server["state"] == "up") == (name not in (self.dead, self.drained)), server
+                assert bool(server["overrides"]) == (name == self.drained), server
+        assert sorted(roles) == ["backup", "master"], roles
+        return True

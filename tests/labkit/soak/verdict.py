@@ -1,0 +1,48 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Decides which failures a fault excuses. Times are seconds of the monotonic clock."""
+
+from dataclasses import dataclass
+
+PROXIED = ("HTTPS", "HTTP/2")  # these connections end in the master's lvsd-proxy
+ON_DEAD_SERVER, ON_DEAD_PROXY, REFUSED_BY_DR = "on a server that died", "on a proxy that was lost", "refused by a dead DR server"
+UNEXCUSED = "without an excuse"
+
+
+@dataclass(frozen=True)
+class Failure:
+    """A request that got no good response."""
+
+    kind: str  # of traffic
+    connected: float  # when its connection began
+    sent: float
+    failed: float
+    error: str
+    server: str = ""  # known only for a session
+
+
+@dataclass
+class Loss:
+    """A server died, or the master's proxy with its connections."""
+
+    server: str  # empty for the proxy
+    begun: float
+    complete: float = float("inf")  # from then on it serves nothing
+    noticed: float = float("inf")  # from then on the directors have the server down
+
+
+def excuse(failure: Failure, losses: list[Loss]) -> str:
+    for loss in losses:
+        if loss.begun > failure.failed:
+            continue
+        if not loss.server:
+            if failure.kind in PROXIED and failure.connected <= loss.complete:
+                return ON_DEAD_PROXY
+        elif failure.server:
+            if failure.server == loss.server and failure.connected <= loss.complete:
+                return ON_DEAD_SERVER
+        elif failure.sent <= loss.complete:
+            return ON_DEAD_SERVER
+        # With direct routing the reset goes straight to the client, so the director cannot try another server.
+        elif failure.kind == "DR" and failure.error == "ConnectionRefusedError" and failure.sent <= loss.noticed:
+            return REFUSED_BY_DR
+    return UNEXCUSED
