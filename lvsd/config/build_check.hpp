@@ -119,7 +119,7 @@ private:
         const auto found = std::ranges::find(names_, *text);
         if (found != names_.end()) return static_cast<std::size_t>(found - names_.begin());
         report_.add(entry->value.place, fmt::format("unknown kind of check {}, expected one of {}{}", in_quotes(*text),
-                                                    listed(names_, '"'), suggest(*text, names_, '"')));
+                                                    listed(names_, '"'), suggest_value(*text, names_)));
         return std::nullopt;
     }
 

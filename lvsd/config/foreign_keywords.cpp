@@ -67,6 +67,7 @@ constexpr std::array kWords{
     Word{"checkinterval", "`interval` of the check"},
     Word{"delay_before_retry", "`fast_interval` of the check"},
     Word{"retry", "`fall` of the check"},
+    Word{"url", "`path` of the check"},
     Word{"TCP_CHECK", "`check = \"tcp\"`"},
     Word{"HTTP_GET", "`check = { kind = \"http\" }`"},
     Word{"SSL_GET", "`check = { kind = \"https\" }`"},
@@ -144,9 +145,10 @@ constexpr std::array kWords{
 
 // Values, in lower case.
 constexpr std::array kValues{
-    Word{"masq", "nat"},     Word{"masquerade", "nat"}, Word{"masquerading", "nat"}, Word{"gate", "dr"},
-    Word{"route", "dr"},     Word{"droute", "dr"},      Word{"tunnel", "tun"},       Word{"ipip", "tun"},
-    Word{"snat", "fullnat"}, Word{"fnat", "fullnat"},
+    Word{"masq", "nat"},       Word{"masquerade", "nat"}, Word{"masquerading", "nat"}, Word{"gate", "dr"},
+    Word{"route", "dr"},       Word{"droute", "dr"},      Word{"tunnel", "tun"},       Word{"ipip", "tun"},
+    Word{"snat", "fullnat"},   Word{"fnat", "fullnat"},   Word{"pgsql", "postgres"},   Word{"postgresql", "postgres"},
+    Word{"roundrobin", "wrr"}, Word{"leastconn", "wlc"},  Word{"source", "mh"},
 };
 
 }  // namespace
@@ -164,7 +166,7 @@ std::string translate(std::string_view word) {
     return found == kWords.end() ? "" : fmt::format("; `{}` of other programs is {} here", word, found->second);
 }
 
-std::string translate_value(std::string_view word, std::span<const std::string_view> choices) {
+std::string suggest_value(std::string_view word, std::span<const std::string_view> choices) {
     std::string small(word);
     std::ranges::transform(small, small.begin(),
                            [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
@@ -172,7 +174,9 @@ std::string translate_value(std::string_view word, std::span<const std::string_v
     for (const auto candidate : {std::string_view(small), known == kValues.end() ? std::string_view() : known->second})
         if (!candidate.empty() && std::ranges::find(choices, candidate) != choices.end())
             return fmt::format(", did you mean \"{}\"?", candidate);
-    return {};
+    if (small == "https" && std::ranges::count(choices, std::string_view("http1")) != 0)
+        return "; for TLS to the servers, add `server_tls = true`";
+    return suggest(word, choices, '"');
 }
 
 }  // namespace lvs::config

@@ -138,8 +138,7 @@ std::optional<StatusRange> status_range(const Value& value) {
 void report_error(const KeySpec& key, const Value& value, Report& report, std::string_view verb = "is") {
     std::string hint;
     const auto* text = std::get_if<std::string>(&value.data);
-    if (text && !key.choices.empty()) hint = suggest(*text, key.choices, '"');
-    if (text && hint.empty()) hint = translate_value(*text, key.choices);
+    if (text) hint = suggest_value(*text, key.choices);
     report.add(value.place,
                fmt::format("`{}` {} {}, expected {}{}", key.key, verb, show(value), expectation(key), hint));
 }

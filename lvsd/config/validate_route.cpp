@@ -379,6 +379,48 @@ void warn_of_detours(const ServiceDraft& draft, Report& report) {
         }
 }
 
+// A route for a host wins against one for a path. So it can lead around the rules that should hold for every host.
+void warn_of_unguarded_hosts(const ServiceDraft& draft, Report& report) {
+    const auto& routes = draft.service.routes;
+    const auto refuses = [](const HttpRoute& route) {
+        return route.rules.filters_clients() || route.rules.needs_client_certificate || route.action.respond >= 400;
+    };
+    std::set<std::pair<Endpoint, std::string>> of_any_host;            // servers, by address and host name
+    std::set<std::pair<std::vector<std::string>, std::string>> named;  // hosts and path
+    std::vector<std::size_t> guards;
+    for (std::size_t i = 0; i < routes.size(); ++i) {
+        const auto& match = routes[i].match;
+        for (const auto& path : path_patterns(match))
+            named.emplace(match.hosts, path.text);
+        if (!match.hosts.empty()) continue;
+        for (const auto& server : routes[i].servers)
+            of_any_host.emplace(server.endpoint(), server.host);
+        if (refuses(routes[i]) && !path_patterns(match).front().text.empty() && guards.size() < 100)
+            guards.push_back(i);
+    }
+    for (const auto guard : guards) {
+        const auto& guarded = routes[guard];
+        const auto path = path_patterns(guarded.match).front().text;
+        const auto is_guarded = [&](const model::RouteServer& server) {
+            return of_any_host.empty() || of_any_host.contains({server.endpoint(), server.host});
+        };
+        const auto open = std::ranges::find_if(routes, [&](const HttpRoute& each) {
+            if (each.match.hosts.empty() || each.match.priority < guarded.match.priority || refuses(each) ||
+                std::ranges::none_of(each.servers, is_guarded) || named.contains({each.match.hosts, path}))
+                return false;
+            auto for_all_hosts = each.match;
+            for_all_hosts.hosts.clear();
+            for_all_hosts.exact_host = false;
+            return includes(for_all_hosts, guarded.match);
+        });
+        if (open != routes.end())
+            report.warn(draft.routes[guard].place,
+                        fmt::format("this route does not guard {} of {}, because a route for a host wins against one "
+                                    "without; add `priority = {}`",
+                                    path, open->match.hosts.front(), open->match.priority + 1));
+    }
+}
+
 }  // namespace
 
 void validate_route_keys(const ServiceDraft& draft, Report& report) {
@@ -402,6 +444,7 @@ void validate_route_keys(const ServiceDraft& draft, Report& report) {
     }
     warn_of_shadows(draft, report);
     warn_of_detours(draft, report);
+    warn_of_unguarded_hosts(draft, report);
 }
 
 }  // namespace lvs::config

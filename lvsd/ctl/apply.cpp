@@ -63,6 +63,12 @@ bool has_applied_something(const json::value& answer) {
            (answer.at("revision") != 0 || std::ranges::any_of(directors->as_array(), has_changed));
 }
 
+void print_warnings(const Context& context, const json::value& plan) {
+    if (const auto* warnings = plan.as_object().if_contains("warnings"); warnings != nullptr && !context.json)
+        for (const auto& warning : warnings->as_array())
+            fmt::print(stderr, "lvsctl: warning: {}\n", text_of(warning));
+}
+
 class Plan : public Command {
 public:
     void declare(CLI::App& app) override {
@@ -73,6 +79,7 @@ public:
         const auto answer = ask_patiently(context.source, {"Plan", {absolute(file_)}}, "the plan");
         if (!answer) return report_error(answer.error());
         const auto plan = json::parse(*answer);
+        print_warnings(context, plan);
         const int printed = context.json ? report_json(*answer) : print_paged(readable(plan), context.use_pager);
         if (printed != 0) return kFailed;
         return plan.at("changes").as_bool() ? 2 : 0;
@@ -106,8 +113,10 @@ protected:
         if (!answer) return report_error(answer.error());
         const auto whole = json::parse(*answer);
         report_changed(has_applied_something(whole));
+        print_warnings(context, whole);
         return context.json ? report_json(*answer) : print(applied_text(whole));
     }
+    [[nodiscard]] bool is_local() const { return is_local_; }
     [[nodiscard]] bool needs_confirmation() const { return !confirm_.empty(); }
 
 private:
@@ -133,7 +142,9 @@ public:
         // sd-bus has this code for an unknown method. During an upgrade the former lvsd may still run; it has no cluster.
         if (!answer && answer.error().code.value() == EBADR && !needs_confirmation())
             answer = ask_patiently(context.source, {"Apply", {absolute(file_), force_}}, "the plan");
-        return report(context, answer);
+        const int status = report(context, answer);
+        if (status == kDone && !is_local()) warn_of_other_directors(context);
+        return status;
     }
 
 private:

@@ -129,6 +129,7 @@ public:
         const MethodCall call{is_local_ ? "OverrideServerLocally" : "OverrideServer",
                               {target_, action, weight, microseconds(timeout_), microseconds(expires_), reason_}};
         const int status = change_servers(context, call, action);
+        if (status == kDone && !is_local_) warn_of_other_directors(context);
         if (status != kDone || !waits_) return status;
         return wait_until_drained(context, target_, is_local_, std::chrono::microseconds(microseconds(timeout_)));
     }
@@ -344,6 +345,16 @@ CLI::Validator is_not_zero() {
 
 std::string text_of(const json::value& text) {
     return printable(std::string_view(text.as_string()));
+}
+
+void warn_of_other_directors(const Context& context) {
+    if (context.json) return;
+    const auto state = fetch_overview(context.source, {});
+    if (state && state->cluster.members.empty() && !state->cluster.peers.empty())
+        fmt::print(
+            stderr,
+            "lvsctl: only this director has the change. Repeat it on {}, or make a cluster: lvsctl cluster init\n",
+            printable(state->cluster.peers.front().name));
 }
 
 std::string arrival_text(const json::value& answer) {

@@ -24,6 +24,9 @@ inline constexpr std::uint64_t kLong = 120'000'000;  // microseconds; lvsd needs
 [[nodiscard]] std::optional<state::Overview> state_for_json(const Context& context,
                                                             const state::Selection& selection = {});
 
+// Warns if a command for all directors has reached only this one, because it is no member of a cluster.
+void warn_of_other_directors(const Context& context);
+
 // Where a command has arrived, as lines; empty without other members. It warns if lvsd could not store the command.
 [[nodiscard]] std::string arrival_text(const boost::json::value& answer);
 

@@ -36,6 +36,8 @@ void declare_common(Frame& frame) {
     auto* socket = frame.app.add_option("--socket", frame.context.source.socket, "connect only to this private socket")
                        ->type_name("PATH");
     frame.app.add_flag("--system", frame.system, "connect only to the system bus")->excludes(socket);
+    frame.app.set_version_flag("--version", "lvsctl " LVSD_VERSION);
+    frame.app.add_flag("--json", frame.context.json, "print JSON for programs");
     frame.app.add_flag("--no-pager", frame.no_pager, "print long tables without a pager");
 }
 

@@ -247,7 +247,7 @@ void Director::make_plan(Time now, Reload& reload, const Observed& observed, std
 // Returns true if the request has ended.
 bool Director::decide(Time now, Reload& reload) {
     if (!reload.applies()) {
-        reply(reload, plan_answer(reload.plan));
+        reply(reload, plan_answer(reload.plan, reload.candidate->loaded.warnings));
         return true;
     }
     const auto why = reload.plan.needs_force() && !reload.command.force
@@ -292,8 +292,8 @@ std::string Director::changes_text(const Reload& reload) const {
 }
 
 void Director::apply(Time now, Reload& reload) {
-    for (auto& warning : reload.candidate->loaded.warnings)
-        add(LogWarning{std::move(warning)});
+    for (const auto& warning : reload.candidate->loaded.warnings)
+        add(LogWarning{warning});
     for (const auto& change : reload.plan.settings)
         if (change.needs_restart) add(LogWarning{{path_of(reload), 0, 0, to_string(change)}});
     const auto changes = changes_text(reload);
@@ -308,7 +308,7 @@ void Director::apply(Time now, Reload& reload) {
                                     {"routers", fmt::format("{}", engine_.config().routers.size())},
                                     {"services", fmt::format("{}", engine_.config().services.size())}}));
     reload.plan.guard.clear();  // the guard did not apply, or was overridden
-    reply(reload, plan_answer(reload.plan));
+    reply(reload, plan_answer(reload.plan, reload.candidate->loaded.warnings));
 }
 
 void Director::commit(Time now, Reload& reload) {

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <ranges>
 
 #include "lvsd/state/state.hpp"
 
@@ -14,12 +15,14 @@ namespace {
 namespace json = boost::json;
 using dbus::Answer;
 
+constexpr std::size_t kMostDiagnostics = 50;  // keeps an answer readable
+
 std::string text_of(const std::vector<config::Diagnostic>& diagnostics) {
-    constexpr std::size_t kMost = 50;  // keeps the D-Bus error readable
     std::string out;
-    for (std::size_t i = 0; i < std::min(diagnostics.size(), kMost); ++i)
+    for (std::size_t i = 0; i < std::min(diagnostics.size(), kMostDiagnostics); ++i)
         out += (i == 0 ? "" : "\n") + config::to_string(diagnostics[i]);
-    if (diagnostics.size() > kMost) out += fmt::format("\nand {} more", diagnostics.size() - kMost);
+    if (diagnostics.size() > kMostDiagnostics)
+        out += fmt::format("\nand {} more", diagnostics.size() - kMostDiagnostics);
     return out;
 }
 
@@ -92,8 +95,10 @@ json::array changed_keys(const engine::Plan& plan) {
     return out;
 }
 
-std::string json_text(const engine::Plan& plan) {
-    json::array routers, checks;
+std::string json_text(const engine::Plan& plan, const std::vector<config::Diagnostic>& of_files) {
+    json::array routers, checks, warnings;
+    for (const auto& warning : of_files | std::views::take(kMostDiagnostics))
+        warnings.emplace_back(config::to_string(warning));
     for (const auto& router : plan.routers)
         routers.push_back(
             {{"change", std::string(1, router.sign)}, {"name", router.name}, {"details", details(router.keys)}});
@@ -126,6 +131,7 @@ std::string json_text(const engine::Plan& plan) {
         {"services", {{"added", services('+')}, {"removed", services('-')}, {"changed", services('~')}}},
         {"servers", {{"added", json_of(plan.servers_added)}, {"removed", json_of(plan.servers_removed)}}},
         {"kernel", kernel(plan.kernel, plan.vias)},
+        {"warnings", std::move(warnings)},
         {"lines", names(engine::lines(plan))}};
     return json::serialize(out);
 }
@@ -161,8 +167,8 @@ Answer refuse(const std::vector<config::Diagnostic>& diagnostics) {
     return refuse("InvalidConfig", text_of(diagnostics));
 }
 
-Answer plan_answer(const engine::Plan& plan) {
-    return {json_text(plan), "", ""};
+Answer plan_answer(const engine::Plan& plan, const std::vector<config::Diagnostic>& warnings) {
+    return {json_text(plan, warnings), "", ""};
 }
 
 Answer rollout_answer(const Answer& plan, const cluster::Rollout& rollout) {

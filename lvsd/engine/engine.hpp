@@ -192,7 +192,8 @@ struct ServiceChanged {
     std::string service;
     ServiceState from = ServiceState::down;
     ServiceState to = ServiceState::down;
-    std::string reason;  // "2 of 3 servers up"
+    std::string reason;       // "2 of 3 servers up"
+    bool is_initial = false;  // the service is new, and gets the first verdicts of its servers
 };
 struct QuorumChanged {
     std::string service;

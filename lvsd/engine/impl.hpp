@@ -120,6 +120,7 @@ struct Service {
     Mode mode;
     RouteIndex routes;
     bool is_evaluated = false;
+    bool has_started = false;          // the health of all its servers has once been known
     std::optional<Endpoint> followed;  // see Engine::follow()
     bool follows_as_backup = false;
     bool is_deferred = false;                              // see Engine::defer_choices()

@@ -484,8 +484,9 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
                     : is_up            ? ServiceState::up
                     : can_serve        ? ServiceState::degraded
                                        : ServiceState::down;
+    const bool is_initial = !std::exchange(service.has_started, service.has_started || sums.unknown == 0);
     if (to == status.state) return;
-    out.emplace_back(ServiceChanged{status.config->name, status.state, to, status.reason});
+    out.emplace_back(ServiceChanged{status.config->name, status.state, to, status.reason, is_initial});
     status.state = to;
     status.since = now;
 }

@@ -35,6 +35,7 @@ constexpr AlertKind kServiceDown{"service-down", true, "services have no server"
 constexpr AlertKind kTwoPrimaries{"two-primaries", true, "services have several primaries", "lvsctl servers"};
 constexpr AlertKind kServerDown{"server-down", false, "servers are down", "lvsctl servers --down"};
 constexpr AlertKind kOutlier{"server-outlier", false, "servers are far worse than their neighbours", "lvsctl servers"};
+constexpr AlertKind kRouteFailing{"route-failing", false, "routes fail every request", "lvsctl status --all"};
 constexpr AlertKind kHostName{"host-name", false, "host names cannot be looked up", "journalctl -u lvsd -p warning"};
 constexpr AlertKind kNoAnswers{"no-answers", true, "services get no answers through this director", "lvsctl servers"};
 constexpr AlertKind kNoPort{"no-port", true, "servers have had no source port left", "lvsctl servers"};
@@ -167,6 +168,13 @@ private:
                     return add(kAlone, {}, kNobody,
                                fmt::format("{} has discarded adverts, so their sender can be master, too", router.name),
                                "lvsctl doctor  # names the setting that differs");
+        if (const auto member = std::ranges::find_if(cluster.members, &Member::is_connected);
+            member != cluster.members.end() && !snapshot_.routers.empty())
+            return add(kAlone, {},
+                       fmt::format("{} runs, but is not heard as a partner, so both may be master", member->name),
+                       "the replication link works, but no message arrives on the cluster link",
+                       "lvsctl routers  # on both: is `vrid` the same? Both firewalls must accept the UDP port of "
+                       "[cluster]");
         add(kAlone, {}, kNobody, "no message on the cluster link",
             "systemctl start lvsd  # on the other director; both firewalls must accept the UDP port of [cluster]");
     }
@@ -328,9 +336,23 @@ private:
         for (const auto& server : service.servers)
             if (has_weight(server)) serving.insert(server.address);
         const auto serves = [&serving](const Endpoint& server) { return serving.contains(server); };
-        for (const auto& route : service.routes)
-            if (!route.servers.empty() && std::ranges::count_if(route.servers, serves) == std::ssize(route.standby))
+        for (const auto& route : service.routes) {
+            if (route.servers.empty()) continue;
+            if (std::ranges::count_if(route.servers, serves) == std::ssize(route.standby))
                 add_unserved(service, " of " + route.name, "no server of this route is in use");
+            else
+                check_responses(service, route);
+        }
+    }
+
+    // Its servers pass their checks and fail alike, so none is an outlier.
+    void check_responses(const Service& service, const HttpRoute& route) {
+        constexpr std::uint64_t kEnough = 10;
+        const auto requests = route.responses.recent_requests;
+        if (requests >= kEnough && route.responses.recent_errors == requests && count(kRouteFailing))
+            add(kRouteFailing, {}, fmt::format("route {} of {} fails every request", route.name, service.name),
+                fmt::format("the last {} got status 5xx", requests),
+                "journalctl -u lvsd -n 20  # has the reason, unless the servers have sent the status");
     }
 
     void add_unserved(const Service& service, const std::string& route, const std::string& why) {

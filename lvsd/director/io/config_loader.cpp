@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/director/io/config_loader.hpp"
 
+#include <fmt/core.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <algorithm>
+#include <filesystem>
 
 #include "lvsd/cluster/io/bundle_files.hpp"
 #include "lvsd/director/io/drivers/certificates.hpp"
@@ -36,6 +38,21 @@ ConfigLoaded with_fresh_files(ConfigLoaded out, const Places& places) {
     return out;
 }
 
+// `include` looks beside the file that has it. So a copy of the main file in another folder loses the included files.
+std::optional<config::Diagnostic> files_left_behind(const config::Sources& sources, const std::string& main) {
+    const auto matches = [](const std::filesystem::path& beside, const std::string& pattern) {
+        return !config::files_matching(beside.parent_path() / pattern).empty();
+    };
+    const auto& path = sources.files.front().path;
+    for (const auto& pattern : sources.written_patterns)
+        if (!matches(path, pattern) && matches(main, pattern))
+            return config::Diagnostic{path, 0, 0,
+                                      fmt::format("`include` finds no {} beside this file, so those beside {} would be "
+                                                  "lost; copy them, too, or remove the pattern",
+                                                  pattern, main)};
+    return std::nullopt;
+}
+
 // Skips parsing if the sources are unchanged. The channel's key file is not among the sources, so it is checked
 // separately; load() reports its errors.
 ConfigLoaded read_all(const ReadConfig& request, const Places& places, const Files& before) {
@@ -53,6 +70,8 @@ ConfigLoaded read_all(const ReadConfig& request, const Places& places, const Fil
                  .sources = {}}};
     auto loaded = load(request.path, sources.director, bundle ? &texts : nullptr);
     if (!loaded.config) return ConfigLoaded{std::move(loaded)};
+    if (const auto error = bundle ? std::nullopt : files_left_behind(loaded.sources, places.config))
+        return {{.config = {}, .diagnostics = {*error}, .warnings = {}, .sources = {}}};
     auto out = read_named_files(std::move(loaded), places, before);
     if (bundle) out.files.bundle = request.files;
     for (const auto& service : out.loaded.config->services)

@@ -80,6 +80,7 @@ Event event_of(const engine::ServiceChanged& change) {
     out.to = engine::to_string(change.to);
     out.reason = change.reason;
     out.details = {{"service", change.service}};
+    if (change.is_initial) out.details.emplace_back("initial", "true");
     return out;
 }
 

@@ -122,3 +122,26 @@ notify = ["{readable_program}", "--server", "127.0.0.1", "root"]
     assert "\n" not in text.replace("\r\n", "")
     for reason in ("replied to RCPT TO:<gone> with: 550 no such user", "cannot connect to 127.0.0.1"):
         wait_for(lambda: reason in director.log(), 30, f"the log says: {reason}")
+
+
+def test_a_restart_of_a_healthy_director_sends_no_mail(make_cluster, readable_program):
+    node = make_cluster(ALONE)["d1"]
+    server = node.start("smtp", ["python3", "-c", SMTP_SERVER])
+    wait_for(lambda: "ready" in server.output(), 30, "the SMTP server listens")
+    web = node.serve("web", "0.0.0.0:80")
+    director = Director(node, f"""
+notify.events = ["vrrp-state", "service-state"]
+notify.command = ["{readable_program}", "--server", "[::1]:2525", "root"]
+virtual_router.web = {{ interface = "eth0", vrid = 51, advert_interval = "50ms", addresses = ["{ALONE.vip}/24"] }}
+[virtual_service.shop]
+address = "{ALONE.vip}:81"
+forward = "proxy"
+servers = ["127.0.0.1:80", "127.0.0.2:80"]
+check = {{ kind = "tcp", interval = "200ms", timeout = "5s", fall = 1 }}
+""").start()
+    wait_for(lambda: "web is master" in server.output() and "service shop is up" in director.log(), 30, "lvsd has started")
+    director.restart()
+    wait_for(lambda: director.log().count("service shop is up") == director.log().count("web is master") == 2, 30, "lvsd has resumed")
+    web.stop()  # the mails about one object keep their order
+    wait_for(lambda: "] service shop is down" in server.output(), 30, "a mail reports the outage")
+    assert "] service shop is up" not in server.output() and server.output().count("] web is master") == 1

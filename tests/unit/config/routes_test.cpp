@@ -171,6 +171,12 @@ TEST(Routes, WarnIfTheyCanNeverMatch) {
     EXPECT_THAT(warnings(detour + "strip_prefix = true }"), HasSubstr("takes /api/admin/ to /admin/ of its servers"));
     EXPECT_EQ(warnings(detour + "strip_prefix = true }, { path = '/api/admin/', respond = 404 }"), "");
     EXPECT_EQ(warnings(detour + "rewrite = '/v2/' }"), "");
+    const std::string site = "{ host = 'a.org', group = 'web' }, { path = '/admin/', ";
+    EXPECT_THAT(warnings(site + "respond = 403 }"), HasSubstr("does not guard /admin/ of a.org"));
+    EXPECT_THAT(warnings(site + "allow = '10.0.0.1', group = 'web' }"), HasSubstr("add `priority = 1`"));
+    EXPECT_EQ(warnings(site + "respond = 403, priority = 1 }"), "");
+    EXPECT_EQ(warnings(site + "respond = 403 }, { host = 'a.org', path = '/admin/', group = 'web' }"), "");
+    EXPECT_EQ(warnings(site + "allow = '10.0.0.1', servers = ['10.9.9.9:80'] }"), "");
     EXPECT_EQ(both("path_prefix = '/.'", "path = '/.git/'"), "");
     EXPECT_EQ(both("path = '/a/'", "path = '/a/', client = '10.0.0.0/8'"), "");
 }

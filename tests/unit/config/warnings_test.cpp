@@ -123,10 +123,18 @@ TEST(OtherWords, AreAnsweredWithOurs) {
         errors_of("[vrrp_instance.r]\n"),
         "1:2: unknown section or key \"vrrp_instance\"; `vrrp_instance` of other programs is [virtual_router.NAME] "
         "here\n");
-    for (const auto& [theirs, ours] : std::initializer_list<std::pair<const char*, const char*>>{
-             {"masq", "nat"}, {"NAT", "nat"}, {"DR", "dr"}, {"gate", "dr"}, {"TUN", "tun"}, {"SNAT", "fullnat"}})
+    for (const auto& [theirs, ours] : std::initializer_list<std::pair<const char*, const char*>>{{"masq", "nat"},
+                                                                                                 {"NAT", "nat"},
+                                                                                                 {"DR", "dr"},
+                                                                                                 {"gate", "dr"},
+                                                                                                 {"TUN", "tun"},
+                                                                                                 {"SNAT", "fullnat"},
+                                                                                                 {"snat", "fullnat"}})
         EXPECT_THAT(errors_of(std::string("[virtual_service.s]\nfwmark = 1\nforward = '") + theirs + "'\n"),
                     HasSubstr(std::string("did you mean \"") + ours + "\"?"));
+    for (const auto& [line, hint] :
+         {std::pair("scheduler = 'leastconn'", "mean \"wlc\""), {"check.kind = 'pgsql'", "mean \"postgres\""}})
+        EXPECT_THAT(errors_of(std::string("[virtual_service.s]\nfwmark = 1\n") + line), HasSubstr(hint));
 }
 
 TEST(OtherWords, OfHaproxyAreKnownInEachSpelling) {

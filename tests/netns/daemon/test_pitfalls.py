@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Mistakes of a first day, and what lvsd says about each."""
+
+import json
+import shutil
+
+from labkit import topology
+from labkit.director import Member, make_members
+from labkit.waiting import wait_for
+
+NETWORK = topology.one_armed(directors=2, servers=1)
+SERVER = f"{NETWORK.named('s1').address()}:80"
+
+
+def config(route: str = "", vrid: int = 51) -> str:
+    return f"""
+virtual_router.web = {{ interface = "eth0", vrid = {vrid}, advert_interval = "250ms", addresses = ["{NETWORK.vip}/24"] }}
+virtual_service.web = {{ address = "{NETWORK.vip}:80", routes = [{{ {route} servers = ["{SERVER}"] }}] }}
+"""
+
+
+def test_a_copy_in_another_folder_does_not_remove_the_included_files(make_cluster, tmp_path):
+    first, _ = make_members(make_cluster(NETWORK).with_role(topology.DIRECTOR), config())
+    included = first.config.parent / "conf.d/db.toml"
+    included.parent.mkdir()
+    included.write_text(f'virtual_service.db = {{ address = "{NETWORK.vip}:81", forward = "proxy", servers = ["{SERVER}"] }}')
+    first.config.write_text('include = ["conf.d/*.toml"]' + config())
+    first.lvsctl("apply")
+    copy = shutil.copy(first.config, tmp_path)
+    assert "finds no conf.d/*.toml beside this file" in first.refusal("apply", copy)
+    assert included.exists() and first.servers("db")
+    shutil.copytree(included.parent, tmp_path / "conf.d")
+    assert first.json("apply", copy)["changed"] is False
+
+
+def test_plan_and_apply_show_the_warnings_of_the_file(make_cluster):
+    first, _ = make_members(make_cluster(NETWORK).with_role(topology.DIRECTOR), config())
+    first.config.write_text(config('path = "/api/*",'))
+    warning, = json.loads(first.lvsctl("--json", "plan", check=False).stdout)["warnings"]
+    assert warning.startswith(f"{first.config}:3:") and "* is no wildcard" in warning
+    for command in ("plan", "apply"):
+        assert first.lvsctl(command, check=False).stderr == f"lvsctl: warning: {warning}\n"
+
+
+def test_without_a_cluster_a_command_names_the_director_that_lacks_it(make_cluster):
+    first, _ = (Member(node, config()).start() for node in make_cluster(NETWORK).with_role(topology.DIRECTOR))
+    wait_for(lambda: first.status()["cluster"]["peers"], 20, "the directors know each other")
+    for words in (["drain", SERVER], ["apply"]):
+        assert "only this director has the change. Repeat it on d2" in first.lvsctl(*words).stderr
+        assert first.lvsctl(*words, "--local").stderr == ""
+
+
+def test_members_with_different_vrids_do_not_call_each_other_stopped(make_cluster):
+    first, second = make_members(make_cluster(NETWORK).with_role(topology.DIRECTOR), config())
+    second.config.write_text(config(vrid=52))
+    second.lvsctl("apply", "--local", "--force")
+    wait_for(lambda: any("both may be master" in alert for alert in first.alerts()), 30, "d1 suspects two masters")
+
+
+def test_a_route_that_fails_every_request_has_an_alert(make_cluster):
+    cluster = make_cluster(NETWORK)
+    director = Member(cluster["d1"], config()).start()  # it has no check, and no server listens
+    director.wait_routers("master")
+    wait_for(lambda: cluster["c1"].run(["curl", "-s", f"http://{NETWORK.vip}/[1-10]"]) and
+             any(alert.startswith("route-failing: ") for alert in director.alerts()), 30, "lvsd has the alert", 0.5)
+    cluster["s1"].serve("web", SERVER)
+    wait_for(lambda: cluster["c1"].run(["curl", "-sf", f"http://{NETWORK.vip}/"]) and
+             not any(alert.startswith("route-failing: ") for alert in director.alerts()), 30, "the alert has ended", 0.5)
