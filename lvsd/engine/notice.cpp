@@ -93,7 +93,7 @@ void add_settings(Notice& out, const Plan& plan) {
         }
         if (is_one_of(change.part, {"notify", "metrics", "cluster"}) || key.starts_with("garp_") ||
             is_one_of(key, {"on_stop", "reconcile_interval", "checker_workers", "workers", "max_removed_percent",
-                            "restart_lease"}))
+                            "restart_lease", "proxy_restart_lease"}))
             continue;
         if (change.part.starts_with("tracker ") || change.part.starts_with("sync group "))
             out.may("addresses may move because of {}", change.part);

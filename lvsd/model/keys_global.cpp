@@ -112,8 +112,16 @@ constexpr std::array kGlobal{
                 "and the kernel goes on balancing. If lvsd has not started again by then, another director takes "
                 "over. With our kernel module a master also keeps its role while lvsd stalls for this time. With "
                 "\"0s\" another director takes over at once. Services with `routes` are not served meanwhile, so with "
-                "them another director takes over after 2.5 seconds at the latest.",
+                "them another director takes over after `proxy_restart_lease` at the latest.",
          .example = R"("3s")"}),
+    member<&Global::proxy_restart_lease>(
+        {.key = "proxy_restart_lease",
+         .min = 0,
+         .max = 3600 * kSecond,
+         .doc = "New clients of lvsd-proxy wait while lvsd restarts. If the next lvsd has not read its files within "
+                "this time, another director takes over, which breaks the connections of the proxy. Raise it, and "
+                "`restart_lease`, if lvsd starts slowly.",
+         .example = R"("8s")"}),
 };
 
 constexpr std::array kNotify{

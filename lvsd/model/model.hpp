@@ -200,6 +200,8 @@ struct Global {
     bool expire_nodest_conn = true;         // lvsd keeps the IPVS sysctl at this value
     bool expire_quiescent_template = true;  // lvsd keeps the IPVS sysctl at this value
     Duration restart_lease = std::chrono::seconds(10);  // how long the kernel's state waits for the next lvsd
+    // Longer than a restart by systemd after a crash. A failover after it is within the default master-down interval.
+    Duration proxy_restart_lease = std::chrono::milliseconds(2500);
     friend bool operator==(const Global&, const Global&) = default;
 };
 

@@ -23,8 +23,8 @@ Duration longest_silence(const WardenConfig& config) {
     return config.table != 0 ? kShortestHang : Duration(std::chrono::hours(1));
 }
 
-Lease::Lease(Time now, Duration lease, bool gives_way) : end_(now + lease) {
-    if (gives_way) lowering_ = now + kProxyPause;
+Lease::Lease(Time now, Duration lease, std::optional<Duration> proxy_lease) : end_(now + lease) {
+    if (proxy_lease) lowering_ = now + *proxy_lease;
 }
 
 void Lease::on_start_failed(Time now) {

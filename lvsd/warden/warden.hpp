@@ -38,14 +38,12 @@ struct WardenConfig {  // the settings of a warden
 
 // The warden waits this long for a new lvsd that has taken the handoff, even beyond the lease.
 inline constexpr Duration kPreparation = std::chrono::seconds(30);
-// Longer than a restart by systemd after a crash. A failover after it is within the default master-down interval.
-inline constexpr Duration kProxyPause = std::chrono::milliseconds(2500);
 
 // The time in which the warden runs the virtual routers. It begins when lvsd has ended. Pure.
 class Lease {
 public:
-    // `gives_way`: nobody serves the services with routes meanwhile, so another director should take over soon.
-    Lease(Time now, Duration lease, bool gives_way);
+    // With `proxy_lease`, nobody serves the services with routes meanwhile, so another director should take over then.
+    Lease(Time now, Duration lease, std::optional<Duration> proxy_lease);
 
     void on_successor(Time now) { successor_ = now + kPreparation; }  // a new lvsd has taken the handoff
     void on_successor_lost() { successor_.reset(); }

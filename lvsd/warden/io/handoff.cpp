@@ -55,6 +55,7 @@ Result<Fd> open_control_socket(const std::string& private_socket) {
 model::Config routers_of(const model::Config& config) {
     model::Config out;
     out.global.track_self_check = config.global.track_self_check;
+    out.global.proxy_restart_lease = config.global.proxy_restart_lease;
     out.routers = config.routers;
     out.sync_groups = config.sync_groups;
     for (auto& router : out.routers)

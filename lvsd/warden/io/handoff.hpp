@@ -10,7 +10,7 @@
 //   or nobody comes:              sends priority 0 when the lease ends, and removes the addresses
 //
 // Between two lvsd nobody accepts the clients of lvsd-proxy. So if there are listening sockets, the warden lowers the
-// priorities as soon as the next lvsd has failed to start, or has not come within kProxyPause.
+// priorities as soon as the next lvsd has failed to start, or has not come within `proxy_restart_lease`.
 //
 // The handoff is a list of descriptors: the socket on which the warden accepts (lvsd/runtime/warden_link.hpp), the roles of
 // the routers and the results of the checks as shared memory, the routers as TOML, and the listening sockets of

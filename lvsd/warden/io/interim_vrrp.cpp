@@ -38,7 +38,9 @@ void InterimVrrp::take(std::uint8_t kind, std::vector<Fd> fds) {
 
 void InterimVrrp::begin(Duration lease, pid_t parent) {
     if (!is_active()) return;
-    lease_.emplace(monotonic_now(), lease, handoff_.size() > kFirstListener && config_.global.track_self_check);
+    const bool gives_way = handoff_.size() > kFirstListener && config_.global.track_self_check;
+    lease_.emplace(monotonic_now(), lease,
+                   gives_way ? std::optional(config_.global.proxy_restart_lease) : std::nullopt);
     const auto started = start_routers(lease, parent);
     // lvsd has died while two wardens had the handoff. The other one runs the routers, and waits for the next lvsd.
     if (!started && started.error().code == std::errc::address_in_use) return handoff_.clear();

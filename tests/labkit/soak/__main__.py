@@ -18,7 +18,7 @@ from .traffic import Traffic
 from .verdict import UNEXCUSED, excuse
 
 GENTLE_SHARE = 0.25  # In this last part no process is replaced, because a new one would hide the leaks of the old one.
-GROWTH = 1.2  # of memory; lvsd fills its ring of events, and allocators keep what they once needed
+GROWTH = 1.2  # memory may grow so much: lvsd fills its ring of events, and allocators keep what they once needed
 
 
 def row(what: str, found, met="-") -> dict:

@@ -37,7 +37,7 @@ class Events:
         if self.site.master() is not master:
             self.failovers += 1
             self._say(f"  {self.site.master().node.name} is master now")
-            assert event not in self.gentle or event == self.pulled_cable, "the address has moved without a reason"
+            assert event in (self.pulled_cable, self.power_cut, self.kill), "the address has moved without a reason"
 
     def end_faults(self) -> None:
         for event, lasts in ((self.dead_server, self.site.dead), (self.drain, self.site.drained), (self.packet_loss, self.is_lossy)):

@@ -14,7 +14,7 @@ from ..waiting import wait_for
 
 HOST = "www.example.org"
 PORTS = {"NAT": 81, "full NAT": 82, "DR": 80, "UDP": 53, "HTTPS": 443, "HTTP/2": 443}
-PATIENCE_S = 120  # of the operator
+PATIENCE_S = 120  # the operator waits so long
 NGINX = """daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
 http { access_log off; keepalive_timeout 1d; keepalive_requests 1000000; server { listen 80; return 200 "NAME\\n"; } }"""
 
@@ -97,7 +97,7 @@ class Site:
             return f'virtual_service.{re.sub(" ", "", kind.lower())} = {{ address = "{self.vip}:{PORTS[kind]}"'
 
         return f"""\
-global.restart_lease = "30s"  # the emulated machine starts lvsd slowly
+global = {{ restart_lease = "30s", proxy_restart_lease = "20s" }}  # the emulated machine starts lvsd slowly
 cluster.key_file = "/etc/lvsd/key"
 virtual_router.web = {{ interface = "eth0", vrid = 51, preempt = false, addresses = ["{self.vip}/24", "{self.cluster.topology.gateway}/24 dev eth1"] }}
 service_defaults = {{ scheduler = "{scheduler}", check = {{ kind = "http", port = 80, interval = "2s", timeout = "2s" }} }}

@@ -12,7 +12,7 @@ UNEXCUSED = "without an excuse"
 class Failure:
     """A request that got no good response."""
 
-    kind: str  # of traffic
+    kind: str  # a key of site.PORTS
     connected: float  # when its connection began
     sent: float
     failed: float

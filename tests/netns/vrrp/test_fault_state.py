@@ -261,3 +261,13 @@ def test_the_warden_gives_way_only_if_no_proxy_comes(cluster):
     first.kill()
     takes_over(second, first, more=2.5)
     assert answers(cluster)
+
+
+def test_a_slow_restart_within_the_lease_of_the_proxy_moves_no_address(cluster):
+    leases = 'global = { restart_lease = "1m", proxy_restart_lease = "1m" }\n'
+    first, second = pair(cluster, lambda priority: leases + text(priority, more=SITE))
+    first.kill()
+    default_ends = time.monotonic() + 3.5
+    wait_for(lambda: time.monotonic() > default_ends or holds(second.node), 20, "the default has passed", 0.1)
+    wait_resumed(first.start())
+    assert instance(second)["transitions"] == 0 and answers(cluster)

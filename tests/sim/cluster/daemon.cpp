@@ -268,8 +268,10 @@ void Daemon::leave_warden() {
         host_.exports = {};
         return world_.stop_routers(host_);
     }
-    const bool gives_way = !desired().proxy.value.empty() && desired().config->global.track_self_check;
-    host_.warden = {*wardens_handoff_, warden::Lease(world_.now, warden_->lease, gives_way)};
+    std::optional<Duration> proxy_lease;
+    if (const auto& global = desired().config->global; !desired().proxy.value.empty() && global.track_self_check)
+        proxy_lease = global.proxy_restart_lease;
+    host_.warden = {*wardens_handoff_, warden::Lease(world_.now, warden_->lease, proxy_lease)};
 }
 
 void Daemon::stop_drivers() {
