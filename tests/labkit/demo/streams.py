@@ -53,6 +53,11 @@ class Streams:
             for _ in range(EACH - sum(bool(stream.key) == is_session for stream in self._working())):
                 self.client.in_namespace(lambda: self._connect(is_session))
 
+    def open_pair(self) -> None:
+        """Opens one more connection of each kind."""
+        for is_session in (False, True):
+            self.client.in_namespace(lambda: self._connect(is_session))
+
     def broken(self) -> list[Stream]:
         return [stream for stream in self.streams if stream.broken]
 
