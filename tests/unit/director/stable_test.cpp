@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The bytes that release 1.0 gives to another director and to the next lvsd. tests/stable/bytes.txt has them, and its
+// lines never change. This version must read them, and write them in the same way; it may append to them.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <fstream>
+
+#include "checkers/io/client.hpp"
+#include "lvsd/cluster/store.hpp"
+#include "lvsd/director/status/cluster_status.hpp"
+#include "lvsd/peers/message.hpp"
+#include "lvsd/proxy/shared_memory.hpp"
+#include "rig.hpp"
+#include "vrrp/io/io.hpp"
+
+namespace lvs::director::stable {
+namespace {
+
+using namespace std::chrono_literals;
+
+const Endpoint kEnd = *parse_endpoint("10.0.0.1:80");
+const IpAddress kSix = *IpAddress::parse("2001:db8::1");
+
+// For a new name, the failure has the line to add.
+std::string recorded(const std::string& name, std::string_view present) {
+    std::ifstream file(LVSD_STABLE_BYTES);
+    for (std::string key, hex; file >> key >> hex;)
+        if (key == name + ":") return cluster::from_hex(hex).value();
+    ADD_FAILURE() << "not recorded:\n" << name << ": " << cluster::to_hex(present);
+    return std::string(present);
+}
+
+template <class T>
+void expect_stable(const std::string& name, const T& value) {
+    SCOPED_TRACE(name);
+    const auto present = cluster::encode(value);
+    const auto former = recorded(name, present);
+    EXPECT_THAT(cluster::to_hex(present), testing::StartsWith(cluster::to_hex(former)));
+    for (const auto& bytes : {former, present + "members of a later release"}) {
+        const auto read = cluster::decode<T>(bytes);
+        EXPECT_TRUE(read && cluster::encode(*read) == present);
+    }
+}
+
+template <class T>
+void expect_stable_item(const T& value) {
+    expect_stable("item-" + std::to_string(static_cast<int>(T::kKind)), value);
+}
+
+cluster::SetState some_set() {
+    return {{{1, 2}}, {{{1, 1}, std::nullopt}, {{1, 2}, cluster::Payload{3, 4s, "value", cluster::make_blob("blob")}}}};
+}
+
+cluster::Revision some_revision() {
+    return {1, 2, "user", "lb-a", "summary", 3s, false, {4}, {5}};
+}
+
+TEST(Stable, MessagesOfTheReplicationLink) {
+    using namespace cluster;
+    const Versions versions{{{1, 2}}, {{3, 4}}};
+    expect_stable<Message>("hello", Hello{5, 6, "lb-a", versions, {"192.0.2.10"}});
+    expect_stable<Message>("welcome", Welcome{"key", "refusal"});
+    expect_stable<Message>("update", Update{Topic::shared, some_set()});
+    expect_stable<Message>("saved", Saved{versions});
+    expect_stable<Message>("prepare", Prepare{some_revision(), make_blob("files"), true, {6}});
+    expect_stable<Message>("vote", Vote{1, "refusal", 2, 3, true, false, {"note"}});
+    expect_stable<Message>("switch", Switch{1});
+    expect_stable<Message>("finish", Finish{1});
+    expect_stable<Message>("count", CountConnections{1, "web/10.0.0.1:80"});
+    expect_stable<Message>("counted", Counted{1, 2, true, false, true});
+    expect_stable("bundle", Bundle{{{"name", "text", true}}, {"*.toml"}});
+    expect_stable("secret", secret_of("key"));
+}
+
+TEST(Stable, ItemsOfTheReplicatedSets) {
+    const ServerRef server{"web", "TCP 192.0.2.10:80", kEnd, "host"};
+    const proxy::CertificateInfo info{{"example.org"}, "issuer", 1, 2};
+    expect_stable_item(ServerOrder{1, server, "drain", "reason", 2, 3s, 4s, "lb-a", {5}, {"old", "", kEnd, ""}});
+    expect_stable_item(AddedServer{server, 1, "route"});
+    expect_stable_item(cluster::Member{1, "lb-a", kSix});
+    expect_stable_item(cluster::RemovedMember{1});
+    expect_stable_item(cluster::NextKey{"key", "replaces", true});
+    expect_stable_item(some_revision());
+    expect_stable_item(cluster::DueRevision{1, 2});
+    expect_stable_item(cluster::Confirmation{1});
+    expect_stable_item(SharedFile{"path", 1, "lb-a", 2, info, true});
+    expect_stable_item(TicketKey{"secret", 1, true});
+    expect_stable_item(AcmeAccount{"directory", "key"});
+    expect_stable_item(AcmeAttempt{"directory", "host", 1, 2, false, {"reason", true}});
+    expect_stable_item(AcmeChallenge{"host", {"token", "authorization"}});
+    expect_stable_item(AcmeCertificate{"directory", "host", "lb-a", info});
+}
+
+peers::Message some_message(peers::Kind kind) {
+    using enum peers::Kind;
+    peers::Message out{
+        .kind = kind, .from = 1, .counter = 2, .to = 3, .nonce = 4, .report{}, .ids{}, .branch{}, .sums{}};
+    if (kind == hello) out.ids = {peers::router_id(51, kEnd.address), peers::announced_id(kSix)};
+    if (kind == ask || kind == answer) out.branch = {0xab00000000000000, 2};
+    if (kind == answer) out.sums.below[3] = {5, 6};
+    if (kind == answer) out.sums.first = {"service web", "weight"};
+    if (kind == choices) out.choices = {{5, 6, peers::Rank::former_master}};
+    if (kind == sources) out.sources = {{5, kSix, model::Multicast::dropped}};
+    out.is_final = kind == bye;
+    out.hears = kind == report;
+    if (kind == report)
+        out.report = {5,
+                      "lb-a",
+                      "1.0.0",
+                      6,
+                      7s,
+                      8,
+                      9,
+                      10,
+                      11,
+                      "obstacle",
+                      "alert",
+                      12s,
+                      {true, 13, 14, 15},
+                      kSix,
+                      16,
+                      {{17, peers::RouterRole::master}},
+                      {peers::Membership::joined, "192.0.2.10", 18},
+                      peers::SpotCheck{19, {20}, 21, 22}};
+    return out;
+}
+
+TEST(Stable, MessagesOfTheClusterLink) {
+    for (std::uint8_t kind = 1; kind <= 8; ++kind) {
+        SCOPED_TRACE(int{kind});
+        const auto message = some_message(peers::Kind{kind});
+        const auto written = peers::write(message, "key");
+        const std::string present(written.begin(), written.end());
+        const auto former = recorded("datagram-" + std::to_string(kind), present);
+        EXPECT_TRUE(peers::read(cluster::bytes_of(former), "key") == message);
+        EXPECT_THAT(cluster::to_hex(present.substr(peers::kHeader)),
+                    testing::StartsWith(cluster::to_hex(former.substr(peers::kHeader))));
+    }
+}
+
+// With another digest, the directors report another configuration during an upgrade. With another place, a router does
+// not resume its role.
+TEST(Stable, HashesOfAConfiguration) {
+    const auto loaded = parsed(R"(
+        virtual_router.web = { interface = "eth0", vrid = 51, addresses = ["192.0.2.10/24"] }
+        virtual_service.web = { address = "192.0.2.10:80", servers = ["10.0.0.1"], check = { kind = "http" } }
+        virtual_service.site = { address = "192.0.2.10:81", routes = [{ path = "/a/", servers = ["10.0.0.1:80"] }] })");
+    expect_stable("digest", digest_of(loaded.config.value())->hash());
+    expect_stable("place", vrrp::place_of(loaded.config->routers.at(0), Family::ipv6));
+}
+
+TEST(Stable, TheHandoff) {
+    const director::Machine machine{"boot", 1'700'000'000'000'000'000};
+    const auto key = ipvs::parse_service_key("TCP 192.0.2.10:80").value();
+    Handoff handoff;
+    handoff.serial = 1;
+    handoff.overrides[{"web", kEnd}] = {engine::AdminOverride{engine::Admin::draining, "reason", Time(2s), Time(3s), 4},
+                                        engine::WeightOverride{Weight::of(5), "", std::nullopt, 6}, "host"};
+    handoff.orders = cluster::encode(some_set());
+    handoff.orders_taken = Time(7s);
+    handoff.passed_over = {8};
+    handoff.held = {"outside"};
+    handoff.has_left = handoff.filters_clients = true;
+    handoff.services = {{{"web", {key, ipvs::FwmarkKey{Family::ipv6, 9}}}, 10s, true}};
+    handoff.routers = {{"outside", {{"eth0", 51, Family::ipv6}}}};
+    handoff.choices = {{"web", key, {kEnd, "host"}}};
+    handoff.owned = {key};
+    handoff.timers = {{key, kEnd, true, Time(11s)}};
+    handoff.sync_daemons[ipvs::SyncRole::backup] = {.interface = "eth1", .id = 12};
+    handoff.sysctls["sloppy_tcp"] = "0";
+    handoff.proxies = {{13, 14}};
+    handoff.hosts[{"host", Family::ipv4}] = {{kEnd.address}};
+    handoff.hosts[{"_http._tcp.example", Family::ipv4, true}] = {{kEnd.address, 15, 16, 17, "host"}};
+    const auto read = parse_handoff(recorded("handoff", print_handoff(handoff, machine)), machine);
+    EXPECT_EQ(read.damage, "");
+    EXPECT_TRUE(read.handoff == handoff);
+}
+
+TEST(Stable, TheStoreOfTheCluster) {
+    const cluster::Store store{
+        Time(9s), some_set(), {{some_revision(), Time(1s), cluster::make_blob("files")}}, {1, 2, 3}};
+    const auto files = cluster::print_store(store, 0);
+    const auto read_blob = [&files](std::uint64_t hash) { return files.blobs.at(hash)->text; };
+    const auto read = cluster::parse_store(recorded("store", files.index), read_blob, Time(10s), 0);
+    ASSERT_TRUE(read);
+    EXPECT_EQ(cluster::print_store(*read, 0).index, files.index);
+}
+
+template <class... Numbers>
+std::vector<std::uint64_t> numbers(Numbers... each) {
+    return {std::uint64_t{each}...};
+}
+
+// SharedTable::open() drops a table with another format, size or capacity. So a release that changes one of these must
+// also convert the former table, as warden::FirstRole does, and then test the recorded numbers against that type.
+TEST(Stable, TheLayoutsOfSharedMemory) {
+    using Saved = vrrp::SavedRole;
+    using Role = vrrp::Role;
+    using Check = checkers::SavedResult;
+    using Memory = proxy::SharedMemory;
+    expect_stable("roles", numbers(Saved::kFormat, Saved::kCapacity, sizeof(Saved), offsetof(Saved, key),
+                                   offsetof(Saved, role), offsetof(Saved, since), offsetof(Saved, verdict),
+                                   offsetof(Saved, routes), offsetof(Saved, checksum), offsetof(Saved, held),
+                                   offsetof(Saved, unicast), offsetof(Role, yields), offsetof(Role, last_sent),
+                                   offsetof(Role, interval), offsetof(Role, master), offsetof(Role, master_priority),
+                                   offsetof(Role, lower_since), offsetof(Role, became_master)));
+    expect_stable("results",
+                  numbers(Check::kFormat, Check::kCapacity, sizeof(Check), offsetof(Check, at), offsetof(Check, state),
+                          offsetof(Check, advice), offsetof(Check, weight_percent), offsetof(Check, reason)));
+    expect_stable("proxy", numbers(Memory::kFormat, offsetof(Memory, rows), offsetof(Memory, slots),
+                                   offsetof(Memory, cells), offsetof(Memory, clients), offsetof(Memory, rates),
+                                   offsetof(Memory, connections), sizeof(Memory::connections)));
+}
+
+}  // namespace
+}  // namespace lvs::director::stable
