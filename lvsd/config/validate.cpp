@@ -227,7 +227,7 @@ private:
                 draft.fields.place,
                 fmt::format("[virtual_service.{}] has no servers, so its clients get no response; add `servers`",
                             service.name));
-        const auto has_nat = [](const ServerDraft& each) { return is_nat(each.server.forward); };
+        const auto has_nat = [](const ServerDraft& each) { return each.server.forward == Forward::nat; };
         if (service.one_packet && service.persistence_engine.empty() && std::ranges::any_of(draft.servers, has_nat))
             report_.warn(draft.fields.place_of("one_packet"),
                          "with `one_packet` and NAT, IPVS forgets the client before the server answers, "

@@ -2,6 +2,7 @@
 #include "lvsd/director/full_nat.hpp"
 
 #include <fmt/format.h>
+#include <utility>
 
 #include "lvsd/engine/convert.hpp"
 #include "lvsd/model/late_binding.hpp"
@@ -78,6 +79,9 @@ public:
         if (is_late) service.forward = Forward::fullnat;
         if (facts_.is_stock()) add_rule_for_any_server(service);
         describe(service, used, moving);
+        // The kernel's module would forget the client before the server answers, unless a persistence engine knows it.
+        if (facts_.is_stock() && service.persistence_engine.empty() && std::exchange(service.one_packet, false))
+            add_limit(service, "`one_packet` is off, because it needs lvsd's IPVS module");
     }
 
     FullNat finish() {
@@ -129,6 +133,11 @@ private:
         notes_[text].push_back(service.name);
     }
 
+    void add_limit(const model::VirtualService& service, const std::string& text) {
+        out_.shown[service.name] += "; " + text;
+        if (!service.has_routes()) notes_[text].push_back(service.name);
+    }
+
     void describe(const model::VirtualService& service, const std::set<IpAddress>& sources,
                   const std::vector<model::VirtualAddress>& moving) {
         std::vector<std::string> names;
@@ -137,12 +146,9 @@ private:
             names.push_back(to_string(source));
             is_fixed |= std::ranges::count(moving, source, &Prefix::address) == 0;
         }
-        auto& shown = out_.shown[service.name];
-        shown = names.empty() ? "no route leads to a server" : fmt::format("from {}", fmt::join(names, ", "));
-        const auto limit = [&](const std::string& text) {
-            shown += "; " + text;
-            if (!service.has_routes()) notes_[text].push_back(service.name);
-        };
+        out_.shown[service.name] =
+            names.empty() ? "no route leads to a server" : fmt::format("from {}", fmt::join(names, ", "));
+        const auto limit = [&](const std::string& text) { add_limit(service, text); };
         if (is_fixed && (!config_.routers.empty() || service.announce != model::Announce::never))
             limit("the source address is fixed, so connections will not survive a failover (see fullnat.md)");
         if (service.active == model::Active::master)

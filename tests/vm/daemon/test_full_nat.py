@@ -211,6 +211,20 @@ def test_nginx_and_its_checks_get_the_proxy_header(make_cluster, version):
 
 
 @pytest.mark.long
+def test_one_packet_gets_its_responses(make_cluster, serve):
+    """The two servers see different source addresses."""
+    cluster = make_cluster(site())
+    serve(cluster["s1"])
+    serve(cluster["s3"])
+    director = master(cluster["d1"], router() + service("dns", f"{VIP}:53", '10.0.0.11:7", "192.0.2.13:7',
+                                                        'protocol = "udp"\nscheduler = "rr"\none_packet = true'))
+    wait_for(lambda: is_ours() or "lvsd_fullnat" in cluster["d1"].run(["nft", "list", "tables"]).stdout, 60, "nftables has the table", 0.5)
+    with connect(cluster["c1"], VIP, 53, socket.SOCK_DGRAM) as session:
+        assert len({source_of(session) for _ in range(4)}) == (2 if is_ours() else 1)
+    assert ("`one_packet` is off" in director.screen()) != is_ours()
+    assert "one_packet" not in cluster["d1"].run(["lvsd", "--check", "--config", director.config]).stderr
+
+
 def test_a_director_waits_for_a_slow_nft_and_recovers_without_one(make_cluster, serve):
     cluster = make_cluster(site())
     serve(cluster["s1"])
