@@ -27,12 +27,13 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 
+from labkit.bench.performance import PROXIES
 from labkit.cluster import Cluster
 from labkit.priority import on_processor
 from labkit.say import LabError, say
 from labkit.topology import CLIENT, DIRECTOR, Node, Topology
 from labkit.waiting import leaps_of_at_most, wait_for
-from _layer7_peers import COLUMNS, FAR, HOST, KINDS, PORTS, SERVER, nginx_config
+from _layer7_peers import FAR, HOST, KINDS, PORTS, SERVER, nginx_config
 
 SCALE = int(os.environ.get("LVSD_BENCH_SCALE", "1"))
 FILES = {"1k": 1 << 10, "256k": 1 << 18, "10m": 10 << 20}
@@ -106,7 +107,7 @@ def start_servers(node, stack: ExitStack, is_counted: bool) -> None:
 @contextmanager
 def all_proxies(prefixes: dict, is_counted: bool):
     """Yields the proxies by their column. No bridge lies between them and their clients: it would count as their work."""
-    names = {column: column.replace("/", "-") for column in COLUMNS}
+    names = {column: column.replace("/", "-") for column in PROXIES}
     nodes = (Node("clients", CLIENT, (), loopback=(f"{SERVER}/32",)), *(Node(name, DIRECTOR, (), loopback=(f"{FAR}/32",)) for name in names.values()))
     with Cluster(Topology((), nodes)) as cluster, ExitStack() as stack:
         clients, proxies = cluster["clients"], {}
@@ -155,6 +156,13 @@ def handshakes(proxy) -> tuple[float]:
     for _ in range(rounds):
         h2load(proxy, "https:/1k", clients, f"-c{clients}", "--h1")
     return ((proxy.nanoseconds() - before) / (rounds * clients) / 1e3,)
+
+
+def busiest_worker(proxy) -> tuple[float]:
+    """The microseconds that a request costs the busiest thread, on average. That thread limits the rate."""
+    before, requests = proxy.nanoseconds_by_thread(), scaled(16000, 128)
+    h2load(proxy, "https:/1k", requests, "-c128", "--h1")
+    return (max(spent - before.get(task, 0) for task, spent in proxy.nanoseconds_by_thread().items()) / requests / 1e3,)
 
 
 def grpc_connections(proxy) -> tuple[int]:
@@ -297,6 +305,8 @@ LOADS = [
     Load({"one core: HTTP/1.1": ("CPU us", "1.0")}, cost("http:/1k", 8000, "--h1", clients=32)),
     Load({"one core: HTTP/1.1 with TLS": ("CPU us", "1.0")}, cost("https:/1k", 8000, "--h1", clients=32)),
     Load({"one core: a new TLS connection each": ("CPU us", "1.0")}, handshakes),
+    Load({"workers: one": ("CPU us", "1.0")}, busiest_worker),
+    Load({"workers: two, the busier one": ("CPU us", "1.0")}, busiest_worker, "two"),
     Load({"gRPC: 100 calls at once": ("CPU us", "0.9")}, cost("https:/grpc/call.grpc", 3000, "-dgrpc/call.grpc", streams=100, fields=GRPC)),
     Load({"gRPC: server connections": ("connections", "2 connections")}, grpc_connections, rounds=1, is_fresh=True),
     Load({"bulk: 10 MB down, no TLS": ("CPU us", "1.0")}, cost("http:/10m", 16, "--h1", clients=4), "bulk"),
@@ -318,7 +328,7 @@ def row(name: str, unit: str, values: dict, target: str) -> dict:
     """The ratio is that of lvsd to the best peer."""
     best = min(value for column, value in values.items() if column != "lvsd")
     cells = {column: round(value, 1 if abs(value) < 100 else None) for column, value in values.items()}
-    return {"workload": name, "unit": unit, **{column: cells.get(column, "-") for column in COLUMNS},
+    return {"workload": name, "unit": unit, **{column: cells.get(column, "-") for column in PROXIES},
             "ratio": round(values["lvsd"] / best, 3) if best > 0 else "-", "at most": target}
 
 
@@ -349,7 +359,7 @@ def measure(prefixes: dict, only: str, is_counted: bool) -> list[dict]:
         for number, load in enumerate(loads, 1):
             for each in rows_of(load, proxies):
                 rows.append(each)
-                cells = ", ".join(f"{column} {each[column]}" for column in COLUMNS)
+                cells = ", ".join(f"{column} {each[column]}" for column in PROXIES)
                 say(f"  {number}/{len(loads)} {each['workload']}: ratio {each['ratio']} ({each['unit']}: {cells})")
     return rows
 

@@ -1,14 +1,15 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The proxies of the benchmark `layer7`. Each has one worker and a namespace of its own, with one veth pair to the namespace of
+"""The proxies of the benchmark `layer7`. Each has a namespace of its own, with one veth pair to the namespace of
 the clients and servers.
 
-A proxy runs with one of these profiles, tuned as its users would tune it:
+A proxy runs with one of these profiles, tuned as its users would tune it. All but the last have one worker.
 
     requests      small requests; connections to the servers stay open
     rules         the same, and /api/ has a list of clients, a rate limit, a prefix that is stripped, and two computed headers
     bulk          large bodies: HAProxy splices, nginx uses no temporary files, and both have buffers of 64 KB
     far           uploads over a distance: HAProxy has a large window, and nginx buffers the request
     certificates  a certificate and a route for each of many hosts
+    two           as requests, with two workers that may use every processor
 """
 
 import os
@@ -27,7 +28,6 @@ SERVER = "10.80.0.1"
 PORTS = {"files": 80, "sink": 81, "grpc": 82}  # the first server is the default; the others have the path /NAME/
 FAR = "10.82.0.2"  # every proxy has this second address
 ALLOWED = ("10.0.0.0/8", "192.168.0.0/16", "2001:db8::/32")
-COLUMNS = ("lvsd", "HAProxy/12", "nginx/12", "HAProxy/13", "nginx/13")
 RELEASES = {"12": "bookworm", "13": "trixie"}
 
 
@@ -41,9 +41,9 @@ def tls_context(protocol: str) -> ssl.SSLContext:
 CONTEXTS = {protocol: tls_context(protocol) for protocol in ("http/1.1", "h2")}
 
 
-def nginx_config(folder: Path, text: str) -> str:
+def nginx_config(folder: Path, text: str, workers: int = 1) -> str:
     paths = " ".join(f"{kind}_temp_path {folder}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-    return f"""daemon off; user root; worker_processes 1; worker_rlimit_nofile 10000; pid {folder}/nginx.pid; error_log stderr;
+    return f"""daemon off; user root; worker_processes {workers}; worker_rlimit_nofile 10000; pid {folder}/nginx.pid; error_log stderr;
 events {{ worker_connections 8000; }}
 http {{
     {paths}
@@ -67,7 +67,8 @@ class Proxy:
         self.stop()
         hosts = sorted(path.stem for path in self.certificates.glob("*.pem")) if profile == "certificates" else [HOST]
         self.file.write_text(self.config(profile, hosts))
-        self.process, self.profile = self.node.start("proxy", [*self.prefix, *self.command()]), profile
+        unpinned = ["taskset", "-c", f"0-{os.cpu_count() - 1}"] if profile == "two" else []
+        self.process, self.profile = self.node.start("proxy", [*unpinned, *self.prefix, *self.command()]), profile
         wait_for(lambda: not self.process.alive() or self.serves_certificate(hosts[-1]), 600, f"{self.node.name} answers", 0.05)
         if not self.process.alive():
             raise LabError(f"{self.node.name} has ended:\n{self.process.output()[-2000:]}")
@@ -99,6 +100,9 @@ class Proxy:
 
         return sum(of(pid) for pid in self.pids if Path(f"/proc/{pid}").exists())
 
+    def nanoseconds_by_thread(self) -> dict[Path, int]:
+        return {task: int((task / "schedstat").read_text().split()[0]) for pid in self.node.pids() for task in Path(f"/proc/{pid}/task").iterdir()}
+
     def kilobytes(self) -> int:
         return sum(int(size) for pid in self.pids
                    for size in re.findall(r"Pss_(?:Anon|Shmem): *(\d+)", Path(f"/proc/{pid}/smaps_rollup").read_text()))
@@ -120,7 +124,7 @@ class Lvsd(Proxy):
             routes.append(f'{{ host = "{HOST}", path = "/api/", servers = ["{SERVER}:80"], allow = {list(ALLOWED)}, rate_limit = "100000/10s", '
                           'strip_prefix = true, set_headers = ["X-Real-IP: ${client}", "X-Origin: ${scheme}://${host}"] }')
         listed, is_many = f'routes = [{", ".join(routes)}]\n', profile == "certificates"
-        return (f'[virtual_service.tls]\naddresses = ["{self.address}:443", "{FAR}:443"]\nidle_timeout = "10m"\n'
+        return (f'global.workers = {1 + (profile == "two")}\n[virtual_service.tls]\naddresses = ["{self.address}:443", "{FAR}:443"]\nidle_timeout = "10m"\n'
                 f'certificates = ["{self.certificates}/{"*" if is_many else HOST}.pem"]\n{listed}' +
                 ("" if is_many else f'[virtual_service.plain]\naddress = "{self.address}:80"\n{listed}'))
 
@@ -140,7 +144,7 @@ class HAProxy(Proxy):
                   "default_backend files")
         splicing = "option splice-request\n    option splice-response" if profile == "bulk" else ""
         return f"""global
-    nbthread 1
+    nbthread {1 + (profile == "two")}
     maxconn 3000
     {self.TUNING.get(profile, "")}
 defaults
@@ -182,6 +186,8 @@ class Nginx(Proxy):
     def config(self, profile: str, hosts: list[str]) -> str:
         def server(host: str) -> str:
             listen = "listen 80 backlog=4096; listen 443 ssl http2 backlog=4096;" if host == HOST else "listen 443 ssl;"
+            if profile == "two":
+                listen = listen.replace(";", " reuseport;")
             more = "location /sink/ { proxy_pass http://sink; } location /grpc/ { grpc_pass grpc://grpc; }" if host == HOST else ""
             if profile == "rules":
                 more += (f" location /api/ {{ {''.join(f'allow {each}; ' for each in ALLOWED)}deny all; limit_req zone=api burst=100000 nodelay; "
@@ -196,7 +202,7 @@ class Nginx(Proxy):
         return nginx_config(self.folder, f"""ssl_protocols TLSv1.2 TLSv1.3; ssl_session_cache shared:tls:1m; client_max_body_size 0;
     proxy_http_version 1.1; proxy_set_header Connection ""; proxy_set_header Host $host; {forwarding}
     {self.TUNING.get(profile, "")}
-{pools}{"".join(map(server, hosts))}""")
+{pools}{"".join(map(server, hosts))}""", 1 + (profile == "two"))
 
 
 KINDS = {"lvsd": Lvsd, "HAProxy": HAProxy, "nginx": Nginx}

@@ -24,12 +24,14 @@ KERNEL_ROWS = {
     "established DR/udp4": "a UDP packet, direct routing", "established TUN/udp4": "a UDP packet, tunnel",
     "new NAT/udp4": "the first packet of a flow, NAT",
 }
-BENCHMARKS = ("kernel", "layer7")
+BENCHMARKS = ("kernel", "layer7", "soak")
 
 
 def record(name: str, rows: list[dict]) -> None:
-    """Rows that this run has left out stay as they are."""
+    """Rows that this run has left out stay as they are, except those of a soak."""
     known = json.loads(RECORD.read_text()) if RECORD.exists() else {}
+    if name == "soak":
+        known.pop(name, None)
     for row in rows:
         title = next(iter(row.values()))
         if name != "kernel" or title in KERNEL_ROWS:
@@ -71,11 +73,14 @@ def _table(titles: list[str], rows) -> str:
 
 
 def page(known: dict) -> str:
-    kernel, layer7 = known.get("kernel", {}), known.get("layer7", {})
+    kernel, layer7, soak = (known.get(name, {}) for name in BENCHMARKS)
     lost = [f"{name} ({ratio:.2f})" for name, ratio in ratios(known).items() if round(ratio, 2) > 1]
-    days = sorted({row["day"] for rows in (kernel, layer7) for row in rows.values()})
-    per_second = ([name.removeprefix("one core: "), *(int(round(1e6 / row[proxy], -2)) for proxy in PROXIES)]
-                  for name, row in layer7.items() if name.startswith("one core: "))
+    days = sorted({row["day"] for rows in (kernel, layer7, soak) for row in rows.values()})
+
+    def per_second(prefix: str):
+        return ([name.removeprefix(prefix).partition(",")[0], *(int(round(1e6 / row[proxy], -2)) for proxy in PROXIES)]
+                for name, row in layer7.items() if name.startswith(prefix))
+
     return f"""\
 <!-- `tests/lab bench NAME --record` writes this file. -->
 # Performance
@@ -90,14 +95,20 @@ def page(known: dict) -> str:
 - Instructions are counted in a virtual machine, with those of the kernel. They repeat well, but say nothing of caches.
 - Times come from a shared machine. Their ratios differ between runs, by a factor of two in the worst row. Measure your
   own machine before you size it.
-- Every proxy has one worker. This page does not show how more workers scale.
+- Every proxy has one worker, except in the row with two.
 
 ## One core
 
 Requests a second that would use one core fully, computed from the processor time of the proxy's processes. The response
 has 1 KB, and the key is ECDSA P-256. The number after a name is the release of Debian.
 
-{_table(["", *PROXIES], per_second)}
+{_table(["", *PROXIES], per_second("one core: "))}
+## One and two workers
+
+Requests a second, with TLS and 128 clients, at which the busiest worker would use its core fully. The machine has two cores, and
+the workers share them with the clients and the server. So these rates are computed from processor time, too, and were not reached.
+
+{_table(["workers", *PROXIES], per_second("workers: "))}
 ## IPVS
 
 The instructions for one packet in the director.
@@ -111,10 +122,22 @@ workloads, and `tests/bench/_layer7_peers.py` the tuning of the peers.
 
 {_table(["", "unit", *PROXIES, "ratio"],
         ([row["workload"], row["unit"], *(row[proxy] for proxy in PROXIES), _ratio(row["ratio"])] for row in layer7.values()))}
+## The soak
+
+Two directors run under systemd with our module, in one emulated machine. Every few seconds something happens. The clients wait
+30 s for a response, and only UDP asks again. `tests/labkit/soak` has the rules.
+
+- An upgrade installs new files of the same version. The directors share a kernel, so a power cut replaces a network namespace.
+- The last quarter replaces no process, because a new process would hide the leaks of the old one.
+- A client does not know the server of a failed request. So the death of a server excuses every request that is in flight then.
+- A proxy is lost when it is killed, or when the master loses its power or a cable.
+
+{_table(["", "found", "goal"], ([name, row["found"], {True: "met", False: "**missed**", "-": ""}[row["met"]]] for name, row in soak.items()))}
 ## Repeat it
 
     tests/lab bench kernel --record
     tests/lab bench layer7 --record
+    tests/lab bench soak --record
 
 Without `--record` they only print. `tests/lab demo` measures failovers. These figures are from {" to ".join(dict.fromkeys((days[0], days[-1])))}.
 
