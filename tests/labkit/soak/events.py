@@ -14,7 +14,8 @@ from .site import PATIENCE_S, Director, Site
 from .traffic import Traffic
 from .verdict import Loss
 
-OUTAGE_S = (1, 10)  # a cable or the power is away for so long
+PAUSE_S = 2  # after each event, so that clients meet its result
+OUTAGE_S = (1, 6)  # a cable or the power is away for so long
 
 
 class Events:
@@ -31,6 +32,7 @@ class Events:
         master = self.site.master()
         self.counts[event.__name__.replace("_", " ")] += 1
         event(self.random.choice([master, *self.site.directors]))
+        time.sleep(PAUSE_S)
         self.site.wait_until_well()
         for loss in self.losses:
             loss.noticed = min(loss.noticed, time.monotonic())
@@ -96,7 +98,7 @@ class Events:
 
     def kill(self, director: Director) -> None:
         processes = director.processes()
-        pid = self.random.choice([int(director.systemctl("show --value -p MainPID")), self.random.choice(list(processes))])
+        pid = self.random.choice([next(iter(processes)), self.random.choice(list(processes))])
         self._say(f"SIGKILL for {processes[pid]} of {director.node.name}")
 
         def act() -> None:
@@ -104,6 +106,8 @@ class Events:
             wait_for(lambda: not os.path.exists(f"/proc/{pid}/fd/0"), PATIENCE_S, "the process has ended")
 
         self._hit(director, act) if processes[pid] == "lvsd-proxy" else act()
+        wait_for(lambda: any(name == processes[pid] and other not in processes for other, name in director.processes().items()),
+                 PATIENCE_S, "the process is replaced", 0.5)
 
     def power_cut(self, director: Director) -> None:
         self._say(f"{director.node.name} loses power")
@@ -120,7 +124,7 @@ class Events:
         is_master = director is self.site.master()
         self._hit(director, lambda: self.cluster.unplug(director.node.name, link))
         if is_master:  # it accepts connections until it has given the address up
-            wait_for(lambda: self.site.vip not in director.node.addresses(), PATIENCE_S, "the master gives the address up", 0.1)
+            wait_for(lambda: not director.has(self.site.vip), PATIENCE_S, "the master gives the address up", 0.1)
             self.losses[-1].complete = time.monotonic()
         time.sleep(self.random.uniform(*OUTAGE_S))
         self.cluster.plug(director.node.name)

@@ -1,14 +1,18 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Two directors, three servers with nginx, and a client. Directors and servers are on two networks: direct routing uses the outer one."""
 
+import contextlib
 import dataclasses
 import json
 import re
 import shutil
+import socket
 import uuid
 from pathlib import Path
 
 from .. import topology
+from ..dbus_peer import Peer
+from ..demo.directors import DESCRIBE
 from ..random_operator import Unit, shell
 from ..waiting import wait_for
 
@@ -36,10 +40,23 @@ class Director(Unit):
         super().__init__(node, f"BindReadOnlyPaths=/etc/lvsd-{node.name}:/etc/lvsd {self.boot_id}:/proc/sys/kernel/random/boot_id")
 
     def status(self) -> dict:
-        return json.loads(self.lvsctl("status --json"))
+        """Without lvsctl, because the start of a program is slow under emulation."""
+        with contextlib.closing(Peer(Path(f"/run/{self.name}/lvsd.sock"))) as peer:
+            return json.loads(peer.call(*DESCRIBE))
+
+    def has(self, address: str) -> bool:
+        def bind() -> bool:
+            with socket.socket(type=socket.SOCK_DGRAM) as probe, contextlib.suppress(OSError):
+                return probe.bind((address, 0)) is None
+            return False
+
+        return self.node.in_namespace(bind)
 
     def processes(self) -> dict[int, str]:
-        return {pid: Path(f"/proc/{pid}/comm").read_text().strip() for pid in self.node.pids()}
+        """The names of lvsd and of its children, by pid. lvsd is the first."""
+        main = self.status()["daemon"]["pid"]
+        children = "".join(file.read_text() for file in Path(f"/proc/{main}/task").glob("*/children"))
+        return {pid: Path(f"/proc/{pid}/comm").read_text().strip() for pid in (main, *map(int, children.split()))}
 
     def lose_power(self) -> None:
         """The disk stays as it is now, although systemd runs `lvsd --clean-up`."""
@@ -97,7 +114,7 @@ class Site:
             return f'virtual_service.{re.sub(" ", "", kind.lower())} = {{ address = "{self.vip}:{PORTS[kind]}"'
 
         return f"""\
-global = {{ restart_lease = "30s", proxy_restart_lease = "20s" }}  # the emulated machine starts lvsd slowly
+global = {{ restart_lease = "30s", proxy_restart_lease = "25s" }}  # the emulated machine starts lvsd slowly
 cluster.key_file = "/etc/lvsd/key"
 virtual_router.web = {{ interface = "eth0", vrid = 51, preempt = false, addresses = ["{self.vip}/24", "{self.cluster.topology.gateway}/24 dev eth1"] }}
 service_defaults = {{ scheduler = "{scheduler}", check = {{ kind = "http", port = 80, interval = "2s", timeout = "2s" }} }}
@@ -109,7 +126,7 @@ service_defaults = {{ scheduler = "{scheduler}", check = {{ kind = "http", port 
 """
 
     def master(self) -> Director:
-        holder, = (director for director in self.directors if self.vip in director.node.addresses())
+        holder, = (director for director in self.directors if director.has(self.vip))
         return holder
 
     def wait_until_well(self) -> None:

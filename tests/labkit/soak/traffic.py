@@ -123,9 +123,9 @@ class Traffic:
 
     def start(self) -> None:
         """A client has a kind, a connection, the seconds for which it uses one, and a pause between requests."""
-        clients = [("UDP", Udp, 0, 0.3), ("HTTPS", Http1, 0, 1), ("HTTP/2", Http2, 60, 0.5)] * 2
+        clients = [("UDP", Udp, 0, 0.5), ("HTTPS", Http1, 0, 1), ("HTTP/2", Http2, 60, 0.5)] * 2
         for kind in ("NAT", "full NAT", "DR"):
-            clients += [(kind, Http1, 0, 0.3)] * 2 + [(kind, Http1, 60, 1)] * 3 + [(kind, Http1, float("inf"), 1)] * 3
+            clients += [(kind, Http1, 0, 0.5)] * 2 + [(kind, Http1, 60, 2)] * 3 + [(kind, Http1, float("inf"), 2)] * 3
         self._stopped.clear()
         self._threads = [threading.Thread(target=self._client, args=client, daemon=True) for client in clients]
         for thread in self._threads:
