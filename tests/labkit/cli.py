@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 from . import bench, build, demo, packages, releases, repository, workshop
-from .machine import modules, vm
+from .machine import arm64, modules, vm
 from .machine.kernels import NAMES
 from .paths import BUILD, CACHE, TESTS
 from .runner import testing
@@ -58,8 +58,8 @@ def _parser() -> argparse.ArgumentParser:
 
 
 def _add_machine_options(parser, timeout: float | None) -> None:
-    parser.add_argument("--kernel", choices=NAMES, default="6.1", help="Debian's 6.1 (default) or 6.12, "
-                        "the newest of its backports (new), or our debug kernel")
+    parser.add_argument("--kernel", choices=(*NAMES, arm64.NAME), default="6.1", help="Debian's 6.1 (default) or 6.12, "
+                        "the newest of its backports (new), our debug kernel, or 6.1 in a Debian for arm64")
     parser.add_argument("--ipvs", choices=modules.CHOICES, default="stock", help="the kernel's own IPVS (default), "
                         "the project's module, or none loaded")
     parser.add_argument("--cpus", type=_count, default=2, metavar="N", help="default 2")
@@ -162,10 +162,11 @@ def machine_options(options, terminal: bool = False) -> vm.Options:
                       cards=options.cards, cable=options.cable, shared=options.rw, root=options.root, terminal=terminal, verbose=options.verbose)
 
 
-def _prepare_machine() -> None:
+def _prepare_machine(options) -> None:
     _check_cache()
     packages.ensure("vm", "cluster")
-    build.ensure_runnable()
+    if options.kernel != arm64.NAME:
+        build.ensure_runnable()
 
 
 def _test(options) -> int:
@@ -177,14 +178,14 @@ def _test(options) -> int:
 
 
 def _run(options) -> int:
-    _prepare_machine()
+    _prepare_machine(options)
     return vm.run(machine_options(options), options.command)
 
 
 def _shell(options) -> int:
     if not (sys.stdin.isatty() and sys.stdout.isatty()):
         raise LabError("lab shell needs a terminal; use `tests/lab run -- COMMAND` in scripts")
-    _prepare_machine()
+    _prepare_machine(options)
     command = options.command or [os.environ.get("SHELL", "/bin/bash"), "-i"]
     return vm.run(machine_options(options, terminal=True), command)
 

@@ -39,6 +39,7 @@ GROUPS = {
     "browser": ("chromium", "cockpit-bridge", "cockpit-ws", "python3-websocket"),
     "clients": ("chromium", "firefox-esr", "default-jre-headless", "prometheus", "curl"),  # TLS clients, for vm/module/test_late_binding_clients.py
     "ansible": ("ansible-core", "openssh-client"),  # release/test_ansible.py
+    "arm64": ("g++-aarch64-linux-gnu", "qemu-user", "python3"),  # machine/arm64.py
     "xdp": ("clang", "libbpf-dev"),
     "test": (
         "python3-pytest", "cpio", "ipvsadm", "keepalived", "nginx-light", "curl", "tcpdump", "dbus", "iputils-arping",

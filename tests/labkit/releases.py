@@ -2,6 +2,8 @@
 """Debian's releases, each from the mirror that this machine uses.
 
     CACHE/apt/RELEASE/        package lists of their own: this machine's lists know only its own release
+
+The functions that ask apt also take a release with another architecture, as in "bookworm-arm64".
 """
 
 import os
@@ -83,7 +85,7 @@ def _apt(release: str, program: str, *arguments: str, cwd: Path | None = None) -
 def _update(release: str, place: Path) -> None:
     for name in ("lists/partial", "cache/archives/partial"):
         (place / name).mkdir(parents=True, exist_ok=True)
-    (place / "sources.list").write_text(sources(release))
+    (place / "sources.list").write_text(sources(release.partition("-")[0]))
     say(f"reading what Debian's {release} has")
     done = _run(place, "apt-get", "-q", "-q", "update")
     if done.returncode != 0:
@@ -95,6 +97,8 @@ def _run(place: Path, program: str, *arguments: str, cwd: Path | None = None) ->
                 "Dir::Etc::SourceParts": "/dev/null", "Dir::Etc::Preferences": "/dev/null",
                 "Dir::Etc::PreferencesParts": "/dev/null", "Dir::State::Lists": place / "lists",
                 "Dir::State::Status": "/dev/null", "Dir::Cache": place / "cache"}
+    if architecture := place.name.partition("-")[2]:
+        settings |= {"APT::Architecture": architecture, "APT::Architectures": architecture}
     words = [word for name, value in settings.items() for word in ("-o", f"{name}={value}")]
     return subprocess.run([program, *words, *arguments], cwd=cwd, env=dict(os.environ, LC_ALL="C"),
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)

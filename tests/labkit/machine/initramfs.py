@@ -11,9 +11,10 @@ import os
 import subprocess
 from pathlib import Path
 
-from .. import packages
+from .. import packages, workshop
 from ..paths import CACHE
 from ..say import LabError, say
+from . import arm64
 from .kernels import Kernel, cache_lock
 
 GUEST = Path(__file__).resolve().parent / "guest"
@@ -57,8 +58,10 @@ def _make(kernel: Kernel, sources: list[Path], cached: Path) -> bytes:
     say(f"making the initial RAM disk for Linux {kernel.version}")
     cached.parent.mkdir(parents=True, exist_ok=True)
     program = cached.with_suffix(".guest")
-    compiled = subprocess.run([*COMPILE, "-o", program, *(s for s in sources if s.suffix == ".cpp")],
-                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    command = [*COMPILE, "-o", program, *(s for s in sources if s.suffix == ".cpp")]
+    if kernel.is_arm64:
+        command = workshop.in_tree(arm64.RELEASE, (arm64.NAME,), f"{arm64.TRIPLET}-{command[0]}", *command[1:])
+    compiled = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if compiled.returncode != 0:
         raise LabError("the guest program does not compile:\n" + compiled.stdout)
     loaded = _module_files(kernel)

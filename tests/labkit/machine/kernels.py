@@ -2,7 +2,7 @@
 """Debian's kernels, unpacked into the cache. Nothing is installed: no /boot, no /lib/modules of this machine.
 
     CACHE/6.1/kernel.json                     what is there; written last, so its presence means the rest is whole
-    CACHE/6.1/vmlinux                         the kernel as an ELF file
+    CACHE/6.1/vmlinux                         the kernel as an ELF file; for arm64, its Image
     CACHE/6.1/lib/modules/VERSION/            the modules, with depmod's indexes
     CACHE/6.1/headers                         what external modules are built against: make -C CACHE/6.1/headers M=...
 
@@ -25,13 +25,14 @@ from .. import packages, releases
 from ..locking import one_at_a_time
 from ..paths import CACHE
 from ..say import LabError, say
-from . import debug_kernel
+from . import arm64, debug_kernel
 
 # Which release offers a kernel, and what its image's package is called.
 IMAGES = {
     "6.1": ("bookworm", r"linux-image-6\.1\.0-[0-9]+-amd64(-unsigned)?"),
     "6.12": ("bookworm", r"linux-image-6\.12\.[0-9]+\+deb12-amd64(-unsigned)?"),
     "new": ("trixie", r"linux-image-[0-9.]+\+deb13-amd64"),  # the newest there is when it is fetched
+    arm64.NAME: (arm64.RELEASE, r"linux-image-6\.1\.0-[0-9]+-arm64(-unsigned)?"),
 }
 DEBIAN = ("6.1", "6.12")  # where everything is tried
 RELEASED = (*DEBIAN, "new")
@@ -51,6 +52,10 @@ class Kernel:
     def release(self) -> str:
         """Whose compiler and tools its modules want; the debug kernel is built here."""
         return IMAGES[self.name][0] if self.name in IMAGES else releases.here()
+
+    @property
+    def is_arm64(self) -> bool:
+        return self.name == arm64.NAME
 
     @property
     def vmlinux(self) -> Path:
@@ -78,7 +83,7 @@ def ensure(name: str) -> Kernel:
 
 
 def of(release: str) -> tuple[str, ...]:
-    return tuple(name for name, (offered_by, _) in IMAGES.items() if offered_by == release)
+    return tuple(name for name in RELEASED if IMAGES[name][0] == release)
 
 
 def series(name: str) -> str:
@@ -123,9 +128,14 @@ def _cached(name: str, home: Path) -> Kernel | None:
     return Kernel(name, known["version"], home)
 
 
+def _archive(name: str) -> str:
+    """The release, with the kernel's architecture if that is not this machine's."""
+    return arm64.ARCHIVE if name == arm64.NAME else IMAGES[name][0]
+
+
 def _newest_image(name: str) -> str:
     release, pattern = IMAGES[name]
-    images = releases.asked(release, pattern)
+    images = releases.asked(_archive(name), pattern)
     if not images:
         raise LabError(f"Debian's {release} offers no image of Linux {name}, as far as this machine's mirror has it")
     return max(images, key=_image_order)
@@ -142,14 +152,14 @@ def _fetch(name: str, home: Path) -> Kernel:
     version = image.removeprefix("linux-image-").removesuffix("-unsigned")
     say(f"fetching {image} into {home} (once)")
     work = fresh(CACHE / f"{name}.new")
-    for package in releases.download(IMAGES[name][0], [image, *_parts(name, image)], work):
+    for package in releases.download(_archive(name), [image, *_parts(name, image)], work):
         run("dpkg-deb", "-x", package, work / "image")
     (work / "lib").mkdir()
     _one_of(work / "image/lib/modules", work / "image/usr/lib/modules").rename(work / "lib/modules")
     _unpack_modules(work / "lib/modules" / version)
     run("depmod", "-b", work, version)
     packed = _one_of(work / f"image/boot/vmlinuz-{version}", work / f"lib/modules/{version}/vmlinuz")
-    (work / "vmlinux").write_bytes(unpack_kernel(packed.read_bytes()))
+    (work / "vmlinux").write_bytes(packed.read_bytes() if name == arm64.NAME else unpack_kernel(packed.read_bytes()))
     shutil.copy(_one_of(work / f"image/boot/config-{version}", work / f"lib/modules/{version}/config"), work / "config")
     shutil.rmtree(work / "image")
     (work / "kernel.json").write_text(json.dumps({"version": version, "package": image}) + "\n")
@@ -161,7 +171,7 @@ def _fetch(name: str, home: Path) -> Kernel:
 def _parts(name: str, image: str) -> list[str]:
     """Since 7.0 the image's package is empty, and others hold the kernel and its modules."""
     version = re.escape(image.removeprefix("linux-image-"))
-    return [part for part in releases.needed_by(IMAGES[name][0], image) if re.fullmatch(rf"linux-\w+-{version}", part)]
+    return [part for part in releases.needed_by(_archive(name), image) if re.fullmatch(rf"linux-\w+-{version}", part)]
 
 
 def _one_of(*places: Path) -> Path:
@@ -196,11 +206,13 @@ def _unpack_modules(modules: Path) -> None:
 
 def _fetch_headers(kernel: Kernel) -> None:
     image = f"linux-headers-{kernel.version}"
-    needed = releases.needed_by(kernel.release, image)
+    needed = releases.needed_by(_archive(kernel.name), image)
     wanted = [image, *(name for name in needed if re.match(r"linux-(headers|kbuild)-", name))]
     say(f"fetching {' '.join(wanted)} (once)")
     work = fresh(kernel.home / "headers.new")
-    for package in releases.download(kernel.release, wanted, work):
+    tools = [name for name in wanted if name.startswith("linux-kbuild-")]  # they run on this machine
+    releases.download(kernel.release, tools, work)
+    for package in releases.download(_archive(kernel.name), [name for name in wanted if name not in tools], work):
         run("dpkg-deb", "-x", package, work)
     _make_relocatable(work)
     shutil.rmtree(kernel.home / "headers-tree", ignore_errors=True)

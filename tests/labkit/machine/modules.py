@@ -11,7 +11,7 @@ from .. import workshop
 from ..locking import one_at_a_time
 from ..paths import BUILD, CACHE, ROOT
 from ..say import LabError, say, tail
-from . import debug_kernel, kernels
+from . import arm64, debug_kernel, kernels
 from .kernels import Kernel
 
 SOURCE = ROOT / "ipvs/kmod"
@@ -48,6 +48,8 @@ def bundled(kernel: Kernel) -> Path:
 def make(kernel: Kernel, *arguments, groups: tuple[str, ...] = (), shared: tuple[Path, ...] = ()):
     """make for modules of that kernel, with the compiler that its headers want; KDIR is told."""
     compiler = debug_kernel.compiler() if kernel.name == "debug" else ()
+    if kernel.is_arm64:
+        compiler, groups = ("ARCH=arm64", f"CROSS_COMPILE={arm64.TRIPLET}-"), (*groups, arm64.NAME)
     words = ["make", f"KDIR={kernels.ensure_headers(kernel)}", *compiler, *arguments]
     return subprocess.run(workshop.command(kernel.release, ("module", *groups), *words, shared=shared), text=True,
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)

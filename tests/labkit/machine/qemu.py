@@ -2,6 +2,7 @@
 """QEMU and its command line: what the machine is made of.
 
     CACHE/qemu/        QEMU of Debian 13 with its libraries, unpacked
+    CACHE/qemu-arm64/  the same for the arm64 machine
 
 The lab uses this QEMU on every release. Under QEMU 7.2 of Debian 12, guests with two CPUs have crashed and hung.
 """
@@ -12,19 +13,17 @@ from pathlib import Path
 from .. import releases
 from ..paths import CACHE
 from ..say import say
-from . import kernels
+from . import arm64, kernels
 
 HOME = CACHE / "qemu"
-LIBRARIES = HOME / "usr/lib/x86_64-linux-gnu"
-PROGRAM = (LIBRARIES / "ld-linux-x86-64.so.2", "--library-path", LIBRARIES, HOME / "usr/bin/qemu-system-x86_64",
-           "-L", HOME / "usr/share/qemu", "-L", HOME / "usr/share/seabios")
+ARM64_HOME = CACHE / "qemu-arm64"
 
 # mitigations=off and nokaslr: nothing hostile runs here, and addresses in an oops stay comparable.
 # tsc=reliable: the emulated TSC is the host's; without it the kernel falls back to a clock that traps.
 # lsm=yama: without SELinux, whose netfilter hooks see every packet, and without AppArmor.
 # loglevel=5: warnings, and with them what every CPU was doing when one of them is stuck.
 # oops=panic panic=-1: with QEMU's -no-reboot, a broken kernel ends the machine at once.
-KERNEL_COMMAND_LINE = ("console=ttyS0 loglevel=5 panic=-1 oops=panic mitigations=off nokaslr tsc=reliable no_timer_check "
+KERNEL_COMMAND_LINE = ("loglevel=5 panic=-1 oops=panic mitigations=off nokaslr tsc=reliable no_timer_check "
                        "random.trust_cpu=on nowatchdog audit=0 lsm=yama fstab=no systemd.gpt_auto=no net.ifnames=0")
 
 # norandmaps: QEMU translates a program again for each address it is loaded at; this makes a start twice as fast.
@@ -43,20 +42,23 @@ CARDS = ["-netdev", "hubport,id=a,hubid=0", "-netdev", "hubport,id=b,hubid=0",
 
 # Enough for what Debian's programs look for, without AVX and five-level paging, which only slow emulation down.
 CPU = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand,+aes,+pclmulqdq,+rdtscp"
+# A common server CPU. It lacks SVE and pointer authentication, which are slow to emulate.
+ARM64_CPU = "neoverse-n1"
 
 
-def ensure() -> None:
+def ensure(for_arm64: bool = False) -> None:
     """Fetches QEMU unless the cache has it."""
-    if HOME.exists():
+    home, emulator = (ARM64_HOME, "qemu-system-arm") if for_arm64 else (HOME, "qemu-system-x86")
+    if home.exists():
         return
     with kernels.cache_lock("qemu"):
-        if HOME.exists():
+        if home.exists():
             return
-        say(f"fetching QEMU of Debian 13 into {HOME} (once)")
+        say(f"fetching QEMU of Debian 13 into {home} (once)")
         work = kernels.fresh(CACHE / "qemu.new")
-        for package in releases.download_with_dependencies("trixie", ["qemu-system-x86"], work):
+        for package in releases.download_with_dependencies("trixie", [emulator], work):
             kernels.run("dpkg-deb", "-x", package, work / "root")
-        (work / "root").rename(HOME)
+        (work / "root").rename(home)
         shutil.rmtree(work)
 
 
@@ -64,12 +66,12 @@ def command_line(options, kernel, ram_disk: int, ends: dict[str, int]) -> list[s
     """ends: descriptors of the machine's console and of its four ports (guest/guest.hpp)."""
     accelerator = "tcg,tb-size=256,thread=" + ("single" if options.icount else "multi")
     command = [
-        *map(str, PROGRAM), "-name", "lvsd-lab,process=qemu-lvsd-lab",
+        *_emulator(kernel), "-name", "lvsd-lab,process=qemu-lvsd-lab",
         "-nodefaults", "-no-user-config", "-display", "none", "-no-reboot",
-        "-machine", "pc,usb=off,vmport=off,hpet=off", "-accel", accelerator, "-cpu", CPU,
-        "-smp", str(1 if options.icount else options.cpus), "-m", str(options.memory),
+        "-accel", accelerator, "-smp", str(1 if options.icount else options.cpus), "-m", str(options.memory),
         "-kernel", str(kernel.vmlinux), "-initrd", f"/proc/self/fd/{ram_disk}",
-        "-append", KERNEL_COMMAND_LINE + ("" if options.icount else FAST_COMMAND_LINE) +
+        "-append", ("console=ttyAMA0 " if kernel.is_arm64 else "console=ttyS0 ") + KERNEL_COMMAND_LINE +
+        ("" if options.icount else FAST_COMMAND_LINE) +
         (DEBUG_COMMAND_LINE if kernel.name == "debug" else ""),
         "-chardev", f"socket,id=console,fd={ends['console']}", "-serial", "chardev:console",
         "-device", "virtio-serial-pci",
@@ -77,7 +79,7 @@ def command_line(options, kernel, ram_disk: int, ends: dict[str, int]) -> list[s
     for name in ("in", "out", "err", "ctl"):
         command += ["-chardev", f"socket,id={name},fd={ends[name]}",
                     "-device", f"virtserialport,chardev={name},name=lab.{name}"]
-    command += _share("host", options.root or Path("/"), "readonly=on")
+    command += _share("host", options.root or (arm64.SYSROOT if kernel.is_arm64 else Path("/")), "readonly=on")
     for index, directory in enumerate(options.shared):
         command += _share(f"rw{index}", directory, "readonly=off")
     if options.icount:
@@ -87,6 +89,20 @@ def command_line(options, kernel, ram_disk: int, ends: dict[str, int]) -> list[s
         command += ["-netdev", f"dgram,id=cable,local.type=unix,local.path={here},remote.type=unix,remote.path={there}",
                     "-device", "virtio-net-pci,romfile=,netdev=cable"]
     return command + (CARDS if options.cards else [])
+
+
+def _emulator(kernel) -> list[str]:
+    """The program, its board and its CPU."""
+    if kernel.is_arm64:
+        return [*arm64.with_tree(), *_program(ARM64_HOME, "aarch64"), "-machine", "virt", "-cpu", ARM64_CPU]
+    return [*_program(HOME, "x86_64"), "-L", f"{HOME}/usr/share/seabios",
+            "-machine", "pc,usb=off,vmport=off,hpet=off", "-cpu", CPU]
+
+
+def _program(home: Path, target: str) -> list[str]:
+    libraries = f"{home}/usr/lib/x86_64-linux-gnu"
+    return [f"{libraries}/ld-linux-x86-64.so.2", "--library-path", libraries, f"{home}/usr/bin/qemu-system-{target}",
+            "-L", f"{home}/usr/share/qemu"]
 
 
 def _share(tag: str, directory: Path, mode: str) -> list[str]:

@@ -22,7 +22,7 @@ from pathlib import Path
 
 from ..paths import bin_dir
 from ..say import TIMED_OUT, LabError, say, tail
-from . import bytecode, initramfs, kernels, modules, qemu, stdin
+from . import arm64, bytecode, initramfs, kernels, modules, qemu, stdin
 
 # These variables belong to the caller's session. They mean nothing, or something wrong, in the guest.
 NOT_PASSED = ("DBUS_", "XDG_", "SSH_", "TMUX", "STY", "SUDO_", "DISPLAY", "WAYLAND_", "XAUTHORITY", "MAIL",
@@ -50,10 +50,14 @@ class Options:
 
 def run(options: Options, command: list[str], environment=None, preset: str = "release") -> int:
     """Boots a machine, runs the command in it, and returns its exit status."""
+    environment = dict(os.environ if environment is None else environment)
+    if options.kernel == arm64.NAME:
+        arm64.ensure()
+        environment.pop("PYTHONPYCACHEPREFIX", None)  # that root has its compiled Python in the usual places
+        preset = arm64.NAME
     bytecode.prepare()
-    qemu.ensure()
-    machine = Machine(options, command, os.environ if environment is None else environment, preset)
-    return machine.run()
+    qemu.ensure(for_arm64=options.kernel == arm64.NAME)
+    return Machine(options, command, environment, preset).run()
 
 
 class Interrupted(BaseException):
