@@ -59,7 +59,7 @@ struct Site : Rig {
 };
 
 TEST(Paths, reach_the_server_as_they_were_matched) {
-    Site site({{}});
+    Site site(std::vector<Route>(1));
     for (const auto& [written, normal] :
          std::map<std::string, std::string>{{"//a//b/", "/a/b/"},
                                             {"/%61%7e/%2D", "/a~/-"},
