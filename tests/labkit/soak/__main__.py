@@ -2,6 +2,7 @@
 """python3 -m labkit.soak SECONDS SEED FOLDER, in a machine with systemd and our module. The journal goes to FOLDER."""
 
 import collections
+import contextlib
 import json
 import re
 import sys
@@ -73,13 +74,16 @@ def traffic_rows(traffic: Traffic, events: Events) -> list[dict]:
 
 def complaints() -> list[dict]:
     """The module checks at its removal that it has freed everything. The emulator causes the kernel's remark on slow timers."""
-    shell("modprobe -r $(ls /sys/module | grep ^ip_vs_) ip_vs")
+    with contextlib.suppress(NotInTime):  # a namespace uses the module until its last socket has timed out
+        wait_for(lambda: shell("modprobe -r $(ls /sys/module | grep ^ip_vs_) ip_vs") == "", PATIENCE_S, "the module is unloaded", 2)
+    is_unloaded = not Path("/sys/module/ip_vs").exists()
     kernel = [line for line in shell("dmesg --level emerg,alert,crit,err,warn").splitlines() if "hrtimer: interrupt took" not in line]
     crashes = re.findall(r"(?m)^.*(?:code=dumped|status=\d+/(?:ABRT|SEGV|BUS|SYS)|Watchdog timeout|signal (?!9\b)\d+).*$",
                          shell("journalctl --no-pager -u 'lvsd-d*'"))
     for line in kernel + crashes:
         say(line)
-    return [row("complaints of the kernel", len(kernel), not kernel), row("crashes", len(crashes), not crashes)]
+    return [row("the module unloads", "yes" if is_unloaded else "no", is_unloaded),
+            row("complaints of the kernel", len(kernel), not kernel), row("crashes", len(crashes), not crashes)]
 
 
 def main(seconds: float, seed: int, folder: Path) -> None:

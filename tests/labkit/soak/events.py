@@ -139,7 +139,7 @@ class Events:
             return
         server, is_silent = self.random.choice(self.site.servers[1:]), self.random.random() < 0.5
         self._say(f"{server.name} {'loses power' if is_silent else 'is killed'}")
-        self._destroy(server.name, (lambda: self.cluster.unplug(server.name)) if is_silent else server.kill_all)
+        self._destroy(server.name, (lambda: self.cluster.isolate(server.name)) if is_silent else server.kill_all)
         server.kill_all()
         self.site.dead = server.name
 
