@@ -22,7 +22,7 @@ track_self_check = true
 expire_nodest_conn = true
 expire_quiescent_template = true
 restart_lease = "10s"
-proxy_restart_lease = "2500ms"
+proxy_restart_lease = "2.5s"
 
 [notify]
 events = ["start", "stop", "reload", "reload-refused", "vrrp-state", "vrrp-trouble", "service-state", "server-state", "worker-lost", "worker-ready", "ipvs-failed", "ipvs-drift", "override-changed", "service-quorum", "service-panic", "peer-state", "two-masters", "peer-config"]

@@ -133,9 +133,10 @@ TEST(OtherWords, AreAnsweredWithOurs) {
                                                                                                  {"snat", "fullnat"}})
         EXPECT_THAT(errors_of(std::string("[virtual_service.s]\nfwmark = 1\nforward = '") + theirs + "'\n"),
                     HasSubstr(std::string("did you mean \"") + ours + "\"?"));
-    for (const auto& [line, hint] :
-         {std::pair("scheduler = 'leastconn'", "mean \"wlc\""), {"check.kind = 'pgsql'", "mean \"postgres\""}})
-        EXPECT_THAT(errors_of(std::string("[virtual_service.s]\nfwmark = 1\n") + line), HasSubstr(hint));
+    const std::string service = "[virtual_service.s]\nfwmark = 1\n";
+    EXPECT_THAT(errors_of(service + "scheduler = 'leastconn'"), HasSubstr("mean \"wlc\""));
+    EXPECT_THAT(parse(service + "check.kind = 'pgsql'", "f", checkers::kinds()).diagnostics.at(0).message,
+                HasSubstr("mean \"postgres\""));
 }
 
 TEST(OtherWords, OfHaproxyAreKnownInEachSpelling) {
@@ -161,6 +162,8 @@ bool has_key(std::string_view hint, const std::string& name, const std::string& 
                                     : hint.ends_with(" of the check")                        ? "check"
                                                                                              : "";
     if (name == "check") return std::ranges::count(checkers::kinds(), choice, &KindSpec::kind) == 1;
+    for (const auto& kind : checkers::kinds())
+        if (wanted == "check" && std::ranges::count(kind.keys, name, &KeySpec::key) != 0) return true;
     for (const auto& section : sections())
         for (const auto& key : section.keys)
             if (key.key == name && (wanted.empty() || section.name == wanted) &&
