@@ -131,6 +131,8 @@ Two directors run under systemd with our module, in one emulated machine. Every 
 - The last quarter replaces no process, because a new process would hide the leaks of the old one.
 - A client does not know the server of a failed request. So the death of a server excuses every request that is in flight then.
 - A proxy is lost when it is killed, or when the master loses its power or a cable.
+- Two kinds of requests fail although they began after a server had died, and before its check failed. With direct routing, the
+  server's reset goes straight to the client. And lvsd-proxy can use [an idle connection to that server](layer7.md#limits).
 
 {_table(["", "found", "goal"], ([name, row["found"], {True: "met", False: "**missed**", "-": ""}[row["met"]]] for name, row in soak.items()))}
 ## Repeat it

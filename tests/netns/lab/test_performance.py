@@ -32,3 +32,13 @@ def test_the_readme_has_the_recorded_figures():
     drawn = ElementTree.parse(ROOT / "etc/doc/demo.svg").iter("{http://www.w3.org/2000/svg}text")
     row = rows("\n".join("".join(line.itertext()).rstrip() for line in drawn))["the master loses power"]
     assert f"| {sum(row[1:3])} of 10 | {sum(row[5:7])} of 10 |" in readme
+
+
+def test_the_readme_has_the_result_of_the_soak():
+    def total(*prefixes: str) -> str:
+        return f"{sum(row['found'] for name, row in KNOWN['soak'].items() if name.startswith(prefixes)):,}"
+
+    readme = " ".join((ROOT / "README.md").read_text().split())
+    assert total("seconds") == "3,600" and f"an hour with {total('events')} changes and faults" in readme
+    assert f"{total('sessions broken without')} of {total('IPVS sessions')} IPVS sessions" in readme
+    assert f"{total('requests failed refused', 'requests failed without')} of {total('responses', 'requests failed')} requests" in readme
