@@ -133,6 +133,7 @@ Two directors run under systemd with our module, in one emulated machine. Every 
 - A proxy is lost when it is killed, or when the master loses its power or a cable.
 - Two kinds of requests fail although they began after a server had died, and before its check failed. With direct routing, the
   server's reset goes straight to the client. And lvsd-proxy can use [an idle connection to that server](layer7.md#limits).
+- The goal for memory allows a fifth more. One run cannot tell a slow leak from buffers that fill.
 
 {_table(["", "found", "goal"], ([name, row["found"], {True: "met", False: "**missed**", "-": ""}[row["met"]]] for name, row in soak.items()))}
 ## Repeat it

@@ -161,7 +161,7 @@ class Traffic:
             finally:
                 connection.socket.close()
         except Exception as error:  # the library of HTTP/2 has errors of its own
-            text = str(error) if isinstance(error, BadResponse) else type(error).__name__
+            text = str(error) if type(error) in (BadResponse, OSError) else type(error).__name__
             self.failures.append(Failure(kind, connected, sent, time.monotonic(), text, server))
 
     def _count(self, kind: str, is_new_session: bool, took_s: float, age_s: float) -> None:
