@@ -24,8 +24,9 @@ def test_the_five_lines_are_the_file_and_valid():
 
 
 def test_every_file_it_points_to_exists():
-    for target in re.findall(r"\]\(([^)]+)\)", README):
-        assert (ROOT / target).exists(), target
+    for file, heading in re.findall(r"\]\(([^)#]+)#?([^)]*)\)", README):
+        assert (ROOT / file).exists(), file
+        assert not heading or re.search(f"(?im)^#+ {heading.replace('-', '[- ]')}$", (ROOT / file).read_text()), heading
 
 
 def test_the_commands_of_the_lab_exist():
