@@ -90,7 +90,7 @@ static noinline struct lvs_server *lvs_choose_fallback(const struct lvs_ctx *x,
 						       const struct lvs_pick *p,
 						       struct lvs_server *first)
 {
-	struct lvs_server *s = first;
+	struct lvs_server *s = first, *avoided = NULL;
 	struct lvs_tried tried;
 
 	lvs_retry_tried(x, &tried);
@@ -99,10 +99,11 @@ static noinline struct lvs_server *lvs_choose_fallback(const struct lvs_ctx *x,
 			if (tried.n == LVS_TRIED_MAX)
 				break;
 			tried.id[tried.n++] = s->id;
+			avoided = avoided ?: s;
 		}
 		s = lvs_sched_fallback(&svc->pool, p, &tried);
 		if (!s)
-			return first;
+			return avoided ?: first;
 	}
 	return s;
 }

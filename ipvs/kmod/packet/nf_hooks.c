@@ -137,6 +137,8 @@ static noinline enum lvs_keep lvs_conn_reconsider(struct lvs_ctx *x, struct lvs_
 		break;
 	case LVS_RETRY_NO:
 		keep = lvs_conn_outlived(x, cp);
+		if (keep == LVS_KEEP)
+			lvs_retry_reopen(x, cp);
 		if (keep != LVS_RENEW)
 			return keep;
 	}

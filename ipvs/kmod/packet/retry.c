@@ -166,8 +166,9 @@ static bool lvs_is_begun(const struct lvs_conn *cp)
 	return cp->proto == IPPROTO_TCP && (state == LVS_TCP_SYN_RECV || state == LVS_TCP_SYNACK);
 }
 
-/* Is there a server that has not failed this connection yet? */
-static bool lvs_has_other(struct lvs_conn *cp, u32 seq, struct lvs_tried *tried)
+/* Is there a server that has not failed this connection yet?  @is_refused: else the client gets a TCP reset.  Then
+ * even a silent server is worth a try, because it may only have lost a probe. */
+static bool lvs_has_other(struct lvs_conn *cp, u32 seq, struct lvs_tried *tried, bool is_refused)
 {
 	struct lvs_service *svc = rcu_dereference(cp->dest->svc);
 
@@ -175,7 +176,7 @@ static bool lvs_has_other(struct lvs_conn *cp, u32 seq, struct lvs_tried *tried)
 	return !(READ_ONCE(cp->flags) & LVS_CONN_RELATED) && lvs_retries(cp->ns, svc) &&
 	       lvs_syn_store_add_tried(cp->ns->syn_store, cp->node.hash, seq, (u32)jiffies,
 				       cp->dest->server.id, tried) &&
-	       (!svc || lvs_sched_has_fallback(&svc->pool, tried));
+	       (!svc || lvs_sched_has_fallback(&svc->pool, tried, is_refused));
 }
 
 /* The template of @cp, if its client has used the server before; else NULL. */
@@ -208,6 +209,22 @@ static bool lvs_mark_refused(struct lvs_conn *cp)
 	/* The next packet is the first of a new flow. */
 	lvs_nfct_forget(cp);
 	return true;
+}
+
+void lvs_retry_reopen(const struct lvs_ctx *x, struct lvs_conn *cp)
+{
+	enum { CLOSING = BIT(LVS_TCP_FIN_WAIT) | BIT(LVS_TCP_TIME_WAIT) | BIT(LVS_TCP_CLOSE) | BIT(LVS_TCP_CLOSE_WAIT) |
+			 BIT(LVS_TCP_LAST_ACK) };
+	struct tcphdr copy;
+	const struct tcphdr *tcp = lvs_peek(x->skb, x->pkt.l4, sizeof(copy), &copy);
+	u32 flags;
+
+	if (cp->proto != IPPROTO_TCP || !(BIT(READ_ONCE(cp->state)) & CLOSING) || !tcp || !lvs_is_syn(tcp) ||
+	    READ_ONCE(cp->flags) & LVS_CONN_LATE || !cp->dest || !lvs_retries(x->ns, rcu_dereference(cp->dest->svc)))
+		return;
+	flags = lvs_syn_flags(x);
+	if (lvs_mark(cp, LVS_CONN_UNANSWERED | flags) && !(READ_ONCE(cp->flags) & LVS_CONN_PINNED))
+		lvs_store_syn(x);
 }
 
 static void lvs_retry_facts_of(const struct lvs_ctx *x, const struct lvs_conn *cp, struct lvs_retry_facts *s)
@@ -259,7 +276,7 @@ enum lvs_retry lvs_retry(struct lvs_ctx *x, struct lvs_conn *cp)
 	action = lvs_retry_decide(&s);
 	if (action != LVS_ACTION_STAY && cp->proto == IPPROTO_TCP && !s.refused && !s.repeats)
 		lvs_dest_failed(dest, LVS_UNANSWERED);
-	if (action != LVS_ACTION_MOVE || !lvs_has_other(cp, seq, &tried)) {
+	if (action != LVS_ACTION_MOVE || !lvs_has_other(cp, seq, &tried, s.opening && s.refused)) {
 		/* The server gets this SYN, which may have data although the first had none. */
 		if (s.opening && lvs_syn_flags(x) & LVS_CONN_PINNED)
 			lvs_mark(cp, LVS_CONN_PINNED);
@@ -373,12 +390,12 @@ static bool lvs_may_move(struct lvs_conn *cp, enum lvs_sender sender, bool is_ne
 }
 
 /* The SYN of @cp goes to another server now, if it may. */
-static bool lvs_retry_syn(struct lvs_conn *cp, const struct lvs_opening *o, enum lvs_sender sender)
+static bool lvs_retry_syn(struct lvs_conn *cp, const struct lvs_opening *o, enum lvs_sender sender, bool is_reset)
 {
 	struct lvs_tried tried;
 
 	return o->syn.len && !(READ_ONCE(cp->flags) & LVS_CONN_PINNED) && lvs_may_move(cp, sender, true) &&
-	       lvs_has_other(cp, o->syn.seq, &tried) && lvs_mark_refused(cp) && lvs_receive_syn(cp->ns, o, cp->af);
+	       lvs_has_other(cp, o->syn.seq, &tried, is_reset) && lvs_mark_refused(cp) && lvs_receive_syn(cp->ns, o, cp->af);
 }
 
 bool lvs_retry_reset(struct lvs_ctx *x, struct lvs_conn *cp)
@@ -397,7 +414,7 @@ bool lvs_retry_reset(struct lvs_ctx *x, struct lvs_conn *cp)
 		return false;
 	if (sender != LVS_FROM_SHARED_PATH)
 		lvs_count_refusal(cp, LVS_REFUSED);
-	return is_stored && lvs_retry_syn(cp, &o, sender);
+	return is_stored && lvs_retry_syn(cp, &o, sender, true);
 }
 
 /* Does the error quote the whole datagram?  The quote may be truncated, or be followed by ICMP
@@ -493,7 +510,7 @@ static bool lvs_retry_datagram(struct lvs_ctx *x, const struct lvs_quote *q, str
 	bool is_new = flags & LVS_CONN_UNANSWERED && !READ_ONCE(cp->packets);
 	struct lvs_tried tried;
 
-	return lvs_may_move(cp, sender, is_new) && lvs_has_other(cp, 0, &tried) && lvs_mark_refused(cp) &&
+	return lvs_may_move(cp, sender, is_new) && lvs_has_other(cp, 0, &tried, false) && lvs_mark_refused(cp) &&
 	       is_new && !(flags & LVS_CONN_PINNED) && lvs_receive_datagram(x, q, cp);
 }
 
@@ -526,5 +543,5 @@ bool lvs_retry_unreachable(struct lvs_ctx *x, const struct lvs_quote *q, struct 
 		return is_tcp;
 	if (sender != LVS_FROM_SHARED_PATH)
 		lvs_count_refusal(cp, is_own ? LVS_UNREACHABLE : LVS_REFUSED);
-	return is_tcp ? lvs_retry_syn(cp, &o, sender) : lvs_retry_datagram(x, q, cp, sender);
+	return is_tcp ? lvs_retry_syn(cp, &o, sender, false) : lvs_retry_datagram(x, q, cp, sender);
 }

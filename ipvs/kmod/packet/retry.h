@@ -11,6 +11,9 @@
 /* @x has the first packet of @cp, which is not in the table yet.  Sets the flags that this packet calls
  * for, and stores a SYN for another server. */
 void lvs_retry_begin(const struct lvs_ctx *x, struct lvs_conn *cp, const struct lvs_service *svc);
+/* @cp stays for @x's packet.  If @cp is closing and the packet is a SYN, the client has used its port again: the new
+ * connection may be retried like any other. */
+void lvs_retry_reopen(const struct lvs_ctx *x, struct lvs_conn *cp);
 /* The client of @cp has sent another packet.  Must the connection go to another server? */
 enum lvs_retry {
 	LVS_RETRY_NO,

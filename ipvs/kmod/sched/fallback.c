@@ -51,9 +51,13 @@ static bool lvs_is_fallback(struct lvs_sched_inst *inst, const struct lvs_tried 
 {
 	const struct lvs_tournament *best = lvs_sched_priv(inst);
 
-	return lvs_server_eligible(s) && !(READ_ONCE(s->flags) & LVS_SERVER_SILENT) &&
-	       !lvs_was_tried(tried, s) &&
+	return lvs_server_eligible(s) && !lvs_was_tried(tried, s) &&
 	       (inst->ops->pick != lvs_tournament_pick || best->load(s).weight);
+}
+
+static bool lvs_is_silent(const struct lvs_server *s)
+{
+	return READ_ONCE(s->flags) & LVS_SERVER_SILENT;
 }
 
 bool lvs_sched_hashes(const struct lvs_pool *pool)
@@ -63,7 +67,7 @@ bool lvs_sched_hashes(const struct lvs_pool *pool)
 	return inst && (inst->ops == &lvs_sched_sh || inst->ops == &lvs_sched_mh || inst->ops == &lvs_sched_dh);
 }
 
-bool lvs_sched_has_fallback(const struct lvs_pool *pool, const struct lvs_tried *tried)
+bool lvs_sched_has_fallback(const struct lvs_pool *pool, const struct lvs_tried *tried, bool or_silent)
 {
 	struct lvs_sched_inst *inst = rcu_dereference(pool->inst);
 	u32 left = inst ? LVS_FALLBACK_SCAN : 0;
@@ -73,7 +77,7 @@ bool lvs_sched_has_fallback(const struct lvs_pool *pool, const struct lvs_tried 
 		if (!left--)
 			break;
 		LVS_STEP();
-		if (lvs_is_fallback(inst, tried, s))
+		if (lvs_is_fallback(inst, tried, s) && (or_silent || !lvs_is_silent(s)))
 			return true;
 	}
 	return false;
@@ -98,7 +102,7 @@ struct lvs_server *lvs_sched_fallback(struct lvs_pool *pool, const struct lvs_pi
 {
 	struct lvs_sched_inst *inst = rcu_dereference(pool->inst);
 	struct lvs_load load, least = LVS_LOAD_NONE;
-	struct lvs_server *s, *found = NULL;
+	struct lvs_server *s, *found = NULL, *silent = NULL;
 	u32 left = inst ? LVS_FALLBACK_SCAN : 0;
 
 	list_for_each_entry_rcu(s, &pool->servers, list) {
@@ -107,11 +111,15 @@ struct lvs_server *lvs_sched_fallback(struct lvs_pool *pool, const struct lvs_pi
 		LVS_STEP();
 		if (!lvs_is_fallback(inst, tried, s))
 			continue;
+		if (lvs_is_silent(s)) {
+			silent = s;
+			continue;
+		}
 		load = lvs_fallback_load(inst, p, s);
 		if (!found || lvs_load_less(load.load, load.weight, least.load, least.weight)) {
 			found = s;
 			least = load;
 		}
 	}
-	return found;
+	return found ?: silent;
 }

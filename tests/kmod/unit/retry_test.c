@@ -115,7 +115,7 @@ static bool choose(int c, struct lvs_tried tried)
 {
 	struct client *cl = &client[c];
 	struct lvs_pick p = pick_of(&w, (u32)c, 1);
-	struct lvs_server *first = lvs_sched_pick(&w.pool, &p), *s = first;
+	struct lvs_server *first = lvs_sched_pick(&w.pool, &p), *s = first, *avoided = NULL;
 
 	/* ovf may have no room anywhere. */
 	if (!s && !tried.n)
@@ -125,12 +125,13 @@ static bool choose(int c, struct lvs_tried tried)
 			if (tried.n == LVS_TRIED_MAX)
 				break;
 			tried.id[tried.n++] = s->id;
+			avoided = avoided ?: s;
 		}
 		s = lvs_sched_fallback(&w.pool, &p, &tried);
 		if (!s)
 			break;
 	}
-	cl->server = index_of(s ? s : first);
+	cl->server = index_of(s ?: avoided ?: first);
 	if (cl->server < 0)
 		return false;
 	cl->answered = cl->marked = cl->established = false;
@@ -199,7 +200,7 @@ static void on_syn(int c, u32 seq)
 			fail(cl->server);
 		if (chance == LVS_ACTION_MOVE &&
 		    lvs_syn_store_add_tried(chances, (u32)c + 1, seq, now, server[cl->server].s->id, &tried) &&
-		    lvs_sched_has_fallback(&w.pool, &tried)) {
+		    lvs_sched_has_fallback(&w.pool, &tried, s.refused)) {
 			check_move(c, s.refused);
 			lvs_syn_store_set_tried(chances, (u32)c + 1, seq, now, &tried);
 			forget(cl);
@@ -221,7 +222,7 @@ static void on_syn(int c, u32 seq)
 	}
 	if (roomy && moved)
 		for (i = 0; i < cl->n_got; i++)
-			CHECK(cl->got[i] != (u32)cl->server || !lvs_sched_has_fallback(&w.pool, &tried));
+			CHECK(cl->got[i] != (u32)cl->server || !lvs_sched_has_fallback(&w.pool, &tried, true));
 	CHECK(cl->n_got < ARRAY_SIZE(cl->got));
 	cl->got[cl->n_got++] = (u32)cl->server;
 	post(rnd(3), SYN, c, cl->server, seq);
@@ -248,14 +249,13 @@ static void on_refusal(int c, int from, u32 seq)
 	fail(from);
 	if (lvs_syn_store_get(chances, (u32)c + 1, now, &o) && o.syn.seq == seq && o.syn.len &&
 	    lvs_syn_store_add_tried(chances, (u32)c + 1, seq, now, server[from].s->id, &tried) &&
-	    lvs_sched_has_fallback(&w.pool, &tried)) {
+	    lvs_sched_has_fallback(&w.pool, &tried, true)) {
 		for (i = 0; i < o.syn.len; i++)
 			CHECK(o.packet[i] == (u8)(seq ^ (u32)c));
 		CHECK(o.syn.len == 60 && o.syn.ifindex == c);
 		cl->marked = true;
 		on_syn(c, seq);
-		/* Others may have turned out to be silent. */
-		CHECK(cl->server != from || !lvs_sched_has_fallback(&w.pool, &tried));
+		CHECK(cl->server != from);
 		return;
 	}
 	if (roomy && !cl->pinned)
@@ -608,7 +608,7 @@ static void test_shares(void)
 		CHECK(got[i] > 850 * (i + 1) && got[i] < 1150 * (i + 1));
 	for (i = 1; i < 4; i++)
 		s[i]->flags |= LVS_SERVER_SILENT;
-	CHECK(!lvs_sched_has_fallback(&w.pool, &tried));
+	CHECK(!lvs_sched_has_fallback(&w.pool, &tried, false) && lvs_sched_has_fallback(&w.pool, &tried, true));
 	world_end(&w);
 }
 

@@ -27,7 +27,7 @@ import nl  # noqa: E402  (the path comes first)
 import stage  # noqa: E402
 from case import DROUTE, MASQ, PERSISTENT, SERVICE, SET_SERVICE, TUNNEL, VIP, VIP6, Case, service_nest  # noqa: E402
 from stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6  # noqa: E402
-from wire import ACK, RST, SYN, VNET_HEADER, chunk, icmp4, icmp6, ip4, ip6, sctp, tcp, udp  # noqa: E402
+from wire import ACK, FIN, RST, SYN, VNET_HEADER, chunk, icmp4, icmp6, ip4, ip6, sctp, tcp, udp  # noqa: E402
 
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 1800}
 
@@ -463,6 +463,37 @@ def test_a_silent_server_loses_new_flows_at_once_and_the_others_when_it_is_dead(
 
     wait_for(all_have_left, 30, "all flows leave the dead server", interval=0.1)
     assert left.pop("new") < min(left.values()) and min(left.values()) >= PROOF, left
+
+
+@FAMILIES
+def test_a_refused_syn_goes_to_a_silent_server_if_no_other_is_left(world, six):
+    """It may only have lost one probe."""
+    field = Field(world, six, weights=[1, 1, 0])
+    doubted, refusing, _ = field.servers
+    ports = itertools.count(1000)
+    stop_arp(field, doubted)
+    wait_for(lambda: [field.ask(tcp(port, 80, SYN)) and server_of(field, port) for port in itertools.islice(ports, 2)] == [refusing] * 2,
+             20, "new connections avoid the silent server", interval=0.1)
+    port = next(ports)
+    field.ask(tcp(port, 80, SYN))
+    assert field.client not in [to for to, _ in field.answer(refusing, refusal(port))]
+    assert server_of(field, port) == doubted
+
+
+@pytest.mark.parametrize("method", [MASQ, DROUTE], ids=["nat", "dr"])
+def test_a_connection_with_the_port_of_a_closed_one_is_retried(world, method):
+    """The module keeps the entry, and with it the server: only the client's FIN has passed."""
+    field = Field(world, method=method)
+    field.ask(tcp(1000, 80, SYN))
+    first = server_of(field, 1000)
+    if method == MASQ:
+        field.answer(first, tcp(80, 1000, SYN | ACK, seq=5, ack=1001))
+    for flags in (ACK, FIN | ACK):
+        field.ask(tcp(1000, 80, flags, seq=1001, ack=6))
+    [(_, sent)] = field.ask(tcp(1000, 80, SYN, seq=9000))
+    assert server_of(field, 1000) == first
+    assert field.client not in [to for to, _ in field.seen(send_as(field, error_about(field, sent, first), "sa", first))]
+    assert server_of(field, 1000) != first
 
 
 def test_no_flow_moves_while_no_server_answers(world):
