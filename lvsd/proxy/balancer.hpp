@@ -56,6 +56,8 @@ public:
     void on_input_end(Connection& connection, std::size_t unacknowledged);
     // `is_reset`: the peer sent a TCP reset, as a server does that closes with unread bytes. `reason` is static text.
     void on_failed(Connection& connection, std::string_view reason, bool is_reset);
+    // The server has acknowledged nothing for `silence`, although TCP has sent bytes again. It may have lost power.
+    void on_unacknowledged(ServerConnection& server, Duration silence);
     void on_sent(Connection& connection, std::size_t size);
     void remove(Connection& connection);  // after Ending::close or Ending::reset
 

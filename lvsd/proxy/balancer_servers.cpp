@@ -312,6 +312,19 @@ void Balancer::on_second(ServerConnection& server) {
     }
 }
 
+// A request that no other server may get waits on, because the network may come back.
+void Balancer::on_unacknowledged(ServerConnection& server, Duration silence) {
+    if (server.streams.empty() || !server.silent_since) return;
+    const auto may_leave = [&](const Exchange* exchange) {
+        const auto& stream = exchange->stream;
+        return stream.is_repeatable() && stream.route().scheduling.retries &&
+               std::min(silence, now_ - *server.silent_since) >= stream.config().settings.connect_timeout;
+    };
+    if (!std::ranges::all_of(server.streams | std::views::values, may_leave)) return;
+    force(server, Ending::reset);  // else TCP would still deliver the request if the server returns
+    lose(server, {.reason = "no acknowledgement within connect_timeout"});
+}
+
 void Balancer::close_idle_servers() {
     for (auto& [key, list] : shared_)
         for (auto* server : ServerList(list))

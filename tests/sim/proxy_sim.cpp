@@ -120,6 +120,8 @@ private:
         if (pick(link.is_stalled ? 4 : 40) == 0) link.is_stalled = !link.is_stalled;
         if (link.is_client && pick(3) == 0) begin_request(link);
         if (!link.is_client && fault(80)) link.codec->drain();
+        if (!link.is_client && link.connection != nullptr && !link.flight.empty() && fault(4))
+            balancer_.on_unacknowledged(static_cast<ServerConnection&>(*link.connection), 1min);
         if (fault(link.calls.empty() && !link.is_client ? 6 : 150)) close_peer(link);
         run_peer(link);
     }

@@ -135,7 +135,7 @@ void Stream::on_server_lost(const Loss& loss) {
     is_connected_ = false;
     blames_server_ = !loss.was_idle;
     const bool is_unread = loss.read == Loss::Read::nothing;
-    if (is_retained_ && (is_unread || is_idempotent_)) {
+    if ((is_retained_ && is_unread) || is_repeatable()) {
         access_.reason = loss.reason;
         has_lost_idle_ |= loss.was_idle;
         if (!is_unread) failure_status_ = 502;

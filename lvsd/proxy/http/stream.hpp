@@ -80,6 +80,7 @@ public:
     [[nodiscard]] bool logs_in() const { return logs_in_; }         // the request authenticates its connection
     // Whether the request should take the risk of a connection that has been idle for this long.
     [[nodiscard]] bool may_reuse(Duration idle) const;
+    [[nodiscard]] bool is_repeatable() const { return is_retained_ && is_idempotent_; }  // even if a server has read it
     [[nodiscard]] bool has_lost_idle() const { return has_lost_idle_; }
     [[nodiscard]] std::optional<std::uint64_t> hash() const { return hash_; }  // by `hash_by`; absent: by the client
     [[nodiscard]] bool blames_server() const { return blames_server_; }        // the latest one has failed to respond

@@ -37,6 +37,10 @@ Result<void> Worker::watch(Source& source, std::uint32_t events) {
     return fail_errno(errno, "proxy: epoll_ctl");
 }
 
+void Worker::unwatch(Source& source) {
+    static_cast<void>(epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, source.fd.get(), nullptr));
+}
+
 Result<void> Worker::run() {
     for (epoll_event event{}; !balancer_ && !is_over_ && !is_draining_;)
         if (epoll_wait(epoll_.get(), &event, 1, -1) == 1) on_link();
@@ -96,6 +100,7 @@ void Worker::on_second(Time now) {
         if (const auto watched = watch(*listener, kAccept); !watched) error_ = watched.error();
     server_tls_.expire(now);
     start_keepalives();
+    find_unacknowledged();
     report();
 }
 

@@ -57,6 +57,7 @@ private:
     };
 
     [[nodiscard]] Result<void> watch(Source& source, std::uint32_t events);
+    void unwatch(Source& source);
     void poll();
     void on_second(Time now);
     template <class T>
@@ -100,6 +101,7 @@ private:
     void end(Socket& socket);
     [[nodiscard]] Pipe take_pipe();  // without descriptors if none is left
     [[nodiscard]] Socket& socket_of(const Connection& connection) const;
+    void find_unacknowledged();
     void start_keepalives();
 
     Fd link_;

@@ -45,8 +45,7 @@ void Worker::begin_drain() {
 void Worker::stop_listening(Service& service) {
     for (auto* listener : std::exchange(service.listeners, {})) {
         std::erase(paused_, listener);
-        // Other processes have the same socket, so close() alone would leave it in the epoll set.
-        static_cast<void>(epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, listener->fd.get(), nullptr));
+        unwatch(*listener);  // other processes have the same socket, so close() alone would leave it in the epoll set
         release(*listener);
     }
 }

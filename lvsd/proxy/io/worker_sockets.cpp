@@ -18,7 +18,8 @@ namespace {
 
 using Ending = Connection::Ending;
 
-constexpr int kAcceptsPerTurn = 64;
+constexpr int kAcceptsPerTurn = 64, kSharedAcceptsPerTurn = 4;
+constexpr Duration kLeastConnectTimeout = std::chrono::seconds(1);
 constexpr std::size_t kFewSockets = 32;
 constexpr std::size_t kTlsRecord = 16384;
 // Linux gives one user 64 MiB of pipes. A socket without a pipe copies its bytes.
@@ -52,10 +53,18 @@ std::string_view text_of(int error) {
 
 // ---- new connections ----------------------------------------------------------------------------------------
 
+// The kernel wakes the first idle worker in a listener's queue. So a worker that has been woken goes to its end, and
+// takes only a few clients of a burst.
 void Worker::accept(Listener& listener) {
     auto& service = *listener.service;
     if (!balancer_->has_room_for_client()) return pause(listener);
-    for (int i = 0; i < kAcceptsPerTurn && balancer_->has_room_for_client(); ++i) {
+    const bool is_shared = memory_->row_count() > 1;
+    if (is_shared) {
+        unwatch(listener);
+        if (!watch(listener, kAccept)) return pause(listener);
+    }
+    for (int left = is_shared ? kSharedAcceptsPerTurn : kAcceptsPerTurn; left != 0 && balancer_->has_room_for_client();
+         --left) {
         sockaddr_storage from{};
         socklen_t size = sizeof from;
         Fd fd(accept4(listener.fd.get(), reinterpret_cast<sockaddr*>(&from), &size, SOCK_NONBLOCK | SOCK_CLOEXEC));
@@ -87,7 +96,7 @@ void Worker::accept(Listener& listener) {
 
 // New clients wait in the accept queue. on_second() resumes the listener.
 void Worker::pause(Listener& listener) {
-    static_cast<void>(epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, listener.fd.get(), nullptr));
+    unwatch(listener);
     paused_.push_back(&listener);
     balancer_->close_idle_servers();
 }
@@ -355,6 +364,20 @@ void Worker::end(Socket& socket) {
     if (socket.pipe.in) --pipes_;
     release(socket);
     balancer_->remove(connection);
+}
+
+void Worker::find_unacknowledged() {
+    for (std::size_t i = 0; i < balancer_->connections().size(); ++i) {  // a repeated request can add one
+        auto& connection = *balancer_->connections()[i];
+        if (connection.is_client || !connection.is_open) continue;
+        auto& server = static_cast<ServerConnection&>(connection);
+        if (server.home == nullptr || !server.silent_since || now_ - *server.silent_since < kLeastConnectTimeout)
+            continue;
+        tcp_info info{};
+        socklen_t size = sizeof info;
+        if (getsockopt(server.socket, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 && info.tcpi_retransmits != 0)
+            balancer_->on_unacknowledged(server, std::chrono::milliseconds(info.tcpi_last_ack_recv));
+    }
 }
 
 // A peer of a TCP connection that has vanished is noticed after two minutes. Most connections end before they need that.

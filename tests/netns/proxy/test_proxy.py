@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Virtual services with routes: real clients and servers, and changes while they talk."""
 
+import contextlib
 import json
 import random
 import re
@@ -170,6 +171,38 @@ def test_a_server_that_fails_gets_no_requests(cluster):
     wait_for(lambda: get(cluster, "a").startswith("s2 "), 20, "the server is back")
     director.node.run(["lvsctl", "--socket", director.socket, "disable", f"site/{S2}:80"])
     wait_for(lambda: get(cluster, "a").startswith("503 "), 20, "the operator has taken it out")
+
+
+def test_a_request_leaves_an_idle_connection_whose_server_has_lost_power(cluster):
+    """The next check is far away. A server that is only slow keeps its request."""
+    with cluster["s2"].in_namespace(lambda: socket.create_server(("", 8080))) as slow:
+        slow.settimeout(20)
+        routes = [f'{{ servers = ["{S1}:80", "{S2}:80"] }}', f'{{ path = "/slow", servers = ["{S2}:8080"] }}']
+        config = service(routes, more='scheduler = "rr"\nconnect_timeout = "1s"')
+        started(cluster, "global.workers = 1\n" + config.replace('interval = "200ms", timeout = "100ms"', 'port = 80, interval = "1h"'))
+        patient = cluster["c1"].start("patient", ["curl", "-sS", f"http://{VIP}/slow"])
+        with slow.accept()[0] as waiting:
+            assert {get(cluster, "a")[:2] for _ in range(2)} == {"s1", "s2"}
+            cluster.isolate("s1")
+            assert [get(cluster, "a")[:2] for _ in range(4)] == ["s2"] * 4
+            waiting.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nlate")
+            wait_for(lambda: patient.output() == "late", 20, "the slow server's response arrives")
+
+
+def test_workers_take_new_clients_in_turn(cluster):
+    """Else the first one would get all long connections that arrive while it is idle."""
+    director = started(cluster, "global.workers = 2\n" + TWO)
+    wait_for(lambda: len(director.children("lvsd-proxy")) == 2, 20, "both workers run")
+
+    def clients_by_worker():
+        sockets = director.node.run(["ss", "-Htnp", "state", "established", "sport", "80"]).stdout
+        return [sockets.count(f"pid={pid},") for pid in director.children("lvsd-proxy")]
+
+    with contextlib.ExitStack() as stack:
+        for count in range(1, 41):
+            stack.enter_context(cluster["c1"].in_namespace(lambda: socket.create_connection((VIP, 80), 20)))
+            wait_for(lambda: sum(clients_by_worker()) == count, 20, "a worker accepts the client")
+        assert min(clients_by_worker()) >= 10
 
 
 def test_reloads_cut_nothing(cluster):

@@ -71,6 +71,25 @@ TEST_F(Http1Proxy, passes_requests_and_responses_on_over_one_connection) {
     EXPECT_EQ(server->ending, Ending::close);
 }
 
+TEST_F(Http1Proxy, only_a_request_that_can_be_repeated_leaves_a_server_that_acknowledges_nothing) {
+    const auto stay_unacknowledged = [&](Duration time, Duration silence) {
+        pass(time);
+        balancer.on_unacknowledged(static_cast<ServerConnection&>(*server->connection), silence);
+        run();
+        return served();
+    };
+    request("GET /a HTTP/1.1\r\nHost: two.org\r\n\r\n");
+    const auto* first = server;
+    EXPECT_EQ(stay_unacknowledged(2s, 1min), "");
+    EXPECT_EQ(stay_unacknowledged(1s, 2s), "");
+    EXPECT_THAT(stay_unacknowledged(0s, 3s), StartsWith("GET /a"));
+    EXPECT_EQ(first->ending, Ending::reset);
+    EXPECT_EQ(respond(kOk), kOk);
+    request("POST /a HTTP/1.1\r\nHost: two.org\r\nContent-Length: 2\r\n\r\nab");
+    EXPECT_EQ(stay_unacknowledged(10s, 10s), "");
+    EXPECT_EQ(respond(kOk), kOk);
+}
+
 TEST_F(Http1Proxy, shares_only_server_connections_that_carry_nothing_of_a_client) {
     const auto asks = [](std::string_view method, std::string_view rest) {
         return fmt::format("{} /a HTTP/1.1\r\nHost: b.org\r\n{}", method, rest);
