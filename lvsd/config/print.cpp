@@ -262,7 +262,7 @@ public:
             add_server("server " + written_address(server), server, !shared);
         if (const auto& sorry = service.sorry_server)
             add_server("sorry server " + written_address(*sorry), *sorry, true);
-        if (service.added_servers) add_server("added servers", *service.added_servers, true);
+        if (service.added_servers) add_server("servers of `lvsctl server add`", *service.added_servers, true);
         const auto servers = servers_by_reference(service);
         const auto usual = default_route(service);
         for (const auto& route : service.routes) {

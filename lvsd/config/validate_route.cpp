@@ -421,6 +421,17 @@ void warn_of_unguarded_hosts(const ServiceDraft& draft, Report& report) {
     }
 }
 
+void warn_of_other_protocol(const ServiceDraft& draft, Report& report) {
+    static const std::map<std::uint16_t, std::string_view> kByPort{
+        {22, "SSH"}, {25, "SMTP"}, {389, "LDAP"}, {3306, "MySQL"}, {5432, "PostgreSQL"}, {6379, "Redis"}};
+    const auto* address = std::get_if<Endpoint>(&draft.service.match);
+    const auto found = address == nullptr ? kByPort.end() : kByPort.find(address->port);
+    if (found == kByPort.end() || draft.routes.empty() || draft.service.passes_tls()) return;
+    report.warn(draft.routes.front().place,
+                fmt::format("`routes` are for HTTP, but port {} is that of {}; for plain TCP, write `servers` instead",
+                            found->first, found->second));
+}
+
 }  // namespace
 
 void validate_route_keys(const ServiceDraft& draft, Report& report) {
@@ -442,6 +453,7 @@ void validate_route_keys(const ServiceDraft& draft, Report& report) {
                                    route.name.empty() ? "is for the same requests; put the servers into one route"
                                                       : "has the same `name`; rename one"));
     }
+    warn_of_other_protocol(draft, report);
     warn_of_shadows(draft, report);
     warn_of_detours(draft, report);
     warn_of_unguarded_hosts(draft, report);

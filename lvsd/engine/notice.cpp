@@ -98,7 +98,7 @@ void add_settings(Notice& out, const Plan& plan) {
         if (change.part.starts_with("tracker ") || change.part.starts_with("sync group "))
             out.may("addresses may move because of {}", change.part);
         else
-            out.may("other settings of {}", fmt::format("[{}]", change.part));
+            out.may("the change of {}", fmt::format("`{}` in [{}]", key, change.part));
     }
 }
 
@@ -262,9 +262,15 @@ public:
             if (const auto& check = *after_.check(id); !check.via_mark) plan_.new_checks.push_back(check);
         for (std::size_t i = 0; i < is_same.size(); ++i)
             if (!is_same[i]) follow_addresses(*former[i]);
-        for (const auto& service : plan_.services)
-            if (service.sign == '~' && (service.keys.empty() || !std::ranges::all_of(service.keys, is_accounted_for)))
-                notice_.may("other settings of {}", service.name);
+        for (const auto& service : plan_.services) {
+            if (service.sign != '~') continue;
+            if (service.keys.empty()) notice_.may("the change of {}", service.name);
+            for (const auto& change : service.keys)
+                if (!is_accounted_for(change))
+                    notice_.may("the change of {}",
+                                fmt::format("{} in {}", change.key.empty() ? change.part : '`' + change.key + '`',
+                                            service.name));
+        }
     }
 
 private:
@@ -325,7 +331,7 @@ private:
             check_sorry(former, *owner);
             check_served(former, *owner);
             if (successor == successors_.end() || successor->second != owner)
-                notice_.may("other settings of {}", owner->config->name);
+                notice_.may("{} takes an address over, with its own settings", owner->config->name);
         }
     }
 

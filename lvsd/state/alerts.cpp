@@ -48,7 +48,7 @@ std::string command_to_try(const Server& server) {
 }
 
 std::string_view command_for_unable(std::string_view why) {
-    if (why.starts_with("IPVS")) return "modprobe ip_vs; journalctl -u lvsd -n 20";
+    if (why.starts_with("IPVS")) return "modprobe ip_vs; journalctl -u lvsd -n 20  # forward = \"proxy\" needs no IPVS";
     if (why.starts_with("the health checks")) return "lvsctl checks";
     if (why.starts_with("virtual router")) return "ip -brief link show  # check the interface and its cable";
     return why.starts_with("lvsd-proxy") ? "journalctl -u lvsd -p warning -n 20" : "lvsctl doctor";

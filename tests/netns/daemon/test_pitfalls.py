@@ -45,9 +45,30 @@ def test_plan_and_apply_show_the_warnings_of_the_file(make_cluster):
 def test_without_a_cluster_a_command_names_the_director_that_lacks_it(make_cluster):
     first, _ = (Member(node, config()).start() for node in make_cluster(NETWORK).with_role(topology.DIRECTOR))
     wait_for(lambda: first.status()["cluster"]["peers"], 20, "the directors know each other")
-    for words in (["drain", SERVER], ["apply"]):
+    for words in (["weight", SERVER, "2"], ["apply"]):
         assert "only this director has the change. Repeat it on d2" in first.lvsctl(*words).stderr
         assert first.lvsctl(*words, "--local").stderr == ""
+
+
+def test_a_drain_of_the_last_server_has_a_warning(make_cluster):
+    other = f"{NETWORK.named('s1').address()}:81"
+    director = Member(make_cluster(NETWORK)["d1"], config().replace(f'"{SERVER}"', f'"{SERVER}", "{other}"')).start()
+    assert director.lvsctl("drain", other).stderr == ""
+    for verb in ("drain", "disable", "maintenance"):
+        assert "no server of web is up now" in director.lvsctl(verb, SERVER).stderr
+        assert director.lvsctl("enable", SERVER).stderr == ""
+
+
+def test_routes_on_the_port_of_a_database_have_a_warning(make_cluster):
+    director = Member(make_cluster(NETWORK)["d1"], config()).start()
+    director.config.write_text(config().replace(f"{NETWORK.vip}:80", f"{NETWORK.vip}:5432"))
+    assert "`routes` are for HTTP, but port 5432 is that of PostgreSQL" in director.lvsctl("plan", check=False).stderr
+
+
+def test_the_plan_names_the_keys_that_clients_may_notice(make_cluster):
+    director = Member(make_cluster(NETWORK)["d1"], config()).start()
+    director.config.write_text(config('timeout = "5s",'))
+    assert "Clients may notice: the change of `timeout` in web." in director.lvsctl("plan", check=False).stdout
 
 
 def test_members_with_different_vrids_do_not_call_each_other_stopped(make_cluster):
