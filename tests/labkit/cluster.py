@@ -236,9 +236,8 @@ class Cluster:
         _ip([f"link del {interface}" for interface, _ in macs], namespace=node.namespace)
         _remove([node.namespace])
         _ip([f"netns add {node.namespace}"])
-        node.sysctl({**COMMON_SYSCTLS, **node.spec.sysctls})
-        _ip([*self._interface_lines(node), *(f"link set {interface} address {mac}" for interface, mac in macs),
-             *_address_lines(node.spec)], namespace=node.namespace)
+        self._add_interfaces(node)
+        _ip([*(f"link set {interface} address {mac}" for interface, mac in macs), *_address_lines(node.spec)], namespace=node.namespace)
         self.plug(name)
 
     def set_loss(self, percent: float) -> None:
@@ -282,8 +281,7 @@ class Cluster:
         _ip([f"netns add {name}" for name in self.namespaces])
         _ip([line for network in self.topology.networks for line in self._bridge_lines(network)])
         for node in self.nodes.values():
-            node.sysctl({**COMMON_SYSCTLS, **node.spec.sysctls})
-            _ip(self._interface_lines(node), namespace=node.namespace)
+            self._add_interfaces(node)
         for network in self.topology.networks:
             ports = [f"link set {port} master br0 up" for port in self._ports(network)]
             _ip(["link set lo up", "link set br0 up", *ports], namespace=self._bridge(network))
@@ -303,13 +301,14 @@ class Cluster:
     def _bridge_lines(self, network: str) -> list[str]:
         return [f"-n {self._bridge(network)} link add br0 type bridge stp_state 0 forward_delay 0 mcast_snooping 0"]
 
-    def _interface_lines(self, node: NodeHandle) -> list[str]:
+    def _add_interfaces(self, node: NodeHandle) -> None:
+        node.sysctl({**COMMON_SYSCTLS, **node.spec.sysctls})
         lines = ["link set lo up"]
         for index, link in enumerate(node.spec.links):
             peer = f"{node.name}.{index}"
             lines.append(f"link add eth{index} type veth peer name {peer} netns {self._bridge(link.network)}")
             lines.append(f"link set eth{index} up")
-        return lines
+        _ip(lines, namespace=node.namespace)
 
 
 def _address_lines(node) -> list[str]:

@@ -10,6 +10,7 @@ import struct
 
 METHOD_CALL, METHOD_RETURN, ERROR = 1, 2, 3
 MAX_MESSAGE = 128 * 1024 * 1024
+DESCRIBE = ("/org/linuxvirtualserver/Lvsd1", "org.linuxvirtualserver.Lvsd1.Manager", "Describe")
 
 
 class Peer:

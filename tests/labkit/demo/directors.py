@@ -14,7 +14,7 @@ import time
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from ..dbus_peer import Peer
+from ..dbus_peer import DESCRIBE, Peer
 from ..topology import SERVER
 from ..waiting import wait_for
 from . import streams
@@ -28,7 +28,6 @@ STEADY = "s1"  # has the downloads and the database, and never fails
 LASTING = {"files": streams.PORT, "database": streams.DATABASE_PORT}
 
 # Object, interface and method of lvsd/dbus/api.md.
-DESCRIBE = ("/org/linuxvirtualserver/Lvsd1", "org.linuxvirtualserver.Lvsd1.Manager", "Describe")
 
 
 @dataclass(frozen=True)

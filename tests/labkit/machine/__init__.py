@@ -8,4 +8,5 @@
     initramfs.py          how it starts
     bytecode.py           compiles its Python beforehand
     guest/                the first process in it
+    units.py              lvsd under systemd in it
 """

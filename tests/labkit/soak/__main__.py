@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 
 from ..cluster import Cluster
-from ..random_operator import install, shell
+from ..machine.units import install, shell
 from ..say import say
 from ..waiting import NotInTime, wait_for
 from .events import Events
@@ -20,6 +20,7 @@ from .verdict import UNEXCUSED, excuse
 
 GENTLE_SHARE = 0.25  # In this last part no process is replaced, because a new one would hide the leaks of the old one.
 GROWTH = 1.2  # memory may grow so much: lvsd fills its ring of events, and allocators keep what they once needed
+MEMORY_OF = "KB of "  # these rows only explain the sum
 
 
 def row(what: str, found, met="-") -> dict:
@@ -29,8 +30,11 @@ def row(what: str, found, met="-") -> dict:
 def resources(site: Site) -> dict[str, int]:
     """The sums of both directors."""
     pids = [Path(f"/proc/{pid}") for director in site.directors for pid in director.node.pids()]
+    memory = collections.Counter()
+    for pid in pids:
+        memory[f"{MEMORY_OF}{(pid / 'comm').read_text().strip()}"] += int(re.search(r"RssAnon:\s*(\d+)", (pid / "status").read_text())[1])
     return {"processes": len(pids), "descriptors": sum(len(list((pid / "fd").iterdir())) for pid in pids),
-            "memory in KB": sum(int(re.search(r"RssAnon:\s*(\d+)", (pid / "status").read_text())[1]) for pid in pids)}
+            "memory in KB": memory.total(), **dict(sorted(memory.items()))}
 
 
 def resources_at_rest(site: Site) -> dict[str, int]:
@@ -57,7 +61,8 @@ def soak(site: Site, traffic: Traffic, events: Events, seconds: float) -> list[d
         say(f"        {share:.0%}, {traffic.answered.total():,} responses")
     events.end_faults()
     traffic.stop()
-    return [row(f"{name}, before and after", f"{before[name]:,} and {after:,}", after <= before[name] * (GROWTH if "memory" in name else 1))
+    return [row(f"{name}, before and after", f"{before[name]:,} and {after:,}",
+                "-" if name.startswith(MEMORY_OF) else after <= before[name] * (GROWTH if "memory" in name else 1))
             for name, after in resources_at_rest(site).items()]
 
 
@@ -89,6 +94,7 @@ def complaints() -> list[dict]:
 def main(seconds: float, seed: int, folder: Path) -> None:
     install()
     shell("dmesg --clear")
+    Path("/sys/kernel/mm/transparent_hugepage/enabled").write_text("never")  # else a heap grows in steps of 2 MB
     with Cluster(network()) as cluster:
         site = Site(cluster)
         site.start()

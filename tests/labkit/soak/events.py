@@ -7,7 +7,7 @@ import random
 import signal
 import time
 
-from ..random_operator import shell
+from ..machine.units import shell
 from ..say import say
 from ..waiting import wait_for
 from .site import PATIENCE_S, Director, Site

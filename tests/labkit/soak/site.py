@@ -11,9 +11,8 @@ import uuid
 from pathlib import Path
 
 from .. import topology
-from ..dbus_peer import Peer
-from ..demo.directors import DESCRIBE
-from ..random_operator import Unit, shell
+from ..dbus_peer import DESCRIBE, Peer
+from ..machine.units import Unit, shell
 from ..waiting import wait_for
 
 HOST = "www.example.org"
