@@ -35,6 +35,10 @@ void Closing::hold_back(Time now, engine::Patch& patch, const ipvs::Table& sent,
             if ((!next || !next->dests.contains(server)) && stays(now, key, server, dest))
                 staying.emplace(server, dest);
         if (staying.empty()) continue;
+        // A service that leaves serves until then, and dh would refuse the clients of a server without weight.
+        if (exclusive.contains(key) || (next && next->settings.scheduler != "dh"))
+            for (auto& [server, dest] : staying)
+                dest.settings.weight = 0;
         if (!next) {
             next = before->second;
             next->dests = std::move(staying);  // a listed server must go now, or it would be listed again and again
@@ -42,9 +46,6 @@ void Closing::hold_back(Time now, engine::Patch& patch, const ipvs::Table& sent,
         }
         if (exclusive.contains(key))
             std::erase_if(next->dests, [&had](const auto& entry) { return !had.contains(entry.first); });
-        if (next->settings.scheduler != "dh" || exclusive.contains(key))  // it would refuse the server's clients
-            for (auto& [server, dest] : staying)
-                dest.settings.weight = 0;
         next->dests.merge(staying);
     }
     if (!std::exchange(listed_, {}).empty()) reset_by_ = now + kKernelPatience;

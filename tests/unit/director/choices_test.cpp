@@ -7,6 +7,7 @@
 
 #include <array>
 
+#include "lvsd/director/closing.hpp"
 #include "tests/unit/engine/builder.hpp"
 
 namespace lvs::director {
@@ -117,6 +118,16 @@ TEST_F(TwoDirectors, ABackupThatSeesAFailureFirstDoesNotCallTheServiceDown) {
     EXPECT_EQ(status(d2).state, engine::ServiceState::degraded);
     says(d2, 1, false);
     EXPECT_EQ(status(d2).state, engine::ServiceState::down);
+}
+
+TEST_F(TwoDirectors, TheFormerChoiceGetsNoConnectionWhileItsServiceLeavesTheTable) {
+    const auto& sent = d1.engine.desired();
+    const auto& [key, service] = *sent.begin();
+    const auto& [server, dest] = *service.dests.begin();
+    ASSERT_NE(dest.settings.weight, 0);
+    engine::Patch patch{{key, std::nullopt}};
+    Closing().hold_back(now, patch, sent, d1.choices.keys(), 0);
+    EXPECT_EQ(patch.at(key).value().dests.at(server).settings.weight, 0);
 }
 
 }  // namespace
