@@ -92,6 +92,7 @@ public:
     void update(Time now, const Link* link);  // nullptr: there is no such interface
     void receive(Time now, const Advert& advert, const IpHeader& ip_header);
     void set_member(Time now, const model::AdvertMember& member);
+    void announce_again(Time now) { machine_.announce_again(now); }
     void advance(Time now);
     void stop(Time now, Reason reason);
     void retire(Time now);  // stops for good

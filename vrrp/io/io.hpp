@@ -141,6 +141,8 @@ public:
     void hold(const std::string& router);
     void release(const std::string& router);
     void failover(const std::string& router);
+    // An IPv4 master sends gratuitous ARP as after a takeover.
+    void send_garp(const std::string& router);
 
     [[nodiscard]] int event_fd()
         const;  // readable while there is something to drain, or RouterStatus::multicast is new

@@ -196,6 +196,9 @@ void VrrpService::release(const std::string& router) {
 void VrrpService::failover(const std::string& router) {
     impl_->steer(router, Command::Kind::failover);
 }
+void VrrpService::send_garp(const std::string& router) {
+    impl_->steer(router, Command::Kind::garp);
+}
 
 int VrrpService::event_fd() const {
     return impl_->shared.events_ready.fd();

@@ -386,6 +386,12 @@ void VrrpThread::carry_out(Command& command) {
             return steer(now, command.router, Release{});
         case Command::Kind::failover:
             return steer(now, command.router, Failover{});
+        case Command::Kind::garp:
+            if (const auto found = instances_.find({command.router, Family::ipv4}); found != instances_.end()) {
+                found->second->announce_again(now);
+                after(*found->second);
+            }
+            return;
         case Command::Kind::garp_rate:
             return set_garp_rate(command.rate, command.burst);
         case Command::Kind::members:

@@ -24,6 +24,7 @@ struct Command {
         hold,
         release,
         failover,
+        garp,
         garp_rate,
         members,
         snapshot,
@@ -35,7 +36,7 @@ struct Command {
     std::vector<model::Tracker> trackers;                                // apply
     std::set<std::uint32_t> held;                                        // apply
     std::map<std::string, bool> known;                                   // apply
-    std::uint32_t router = 0;                                            // hold, release, failover
+    std::uint32_t router = 0;                                            // hold, release, failover, garp
     std::string tracker;                                                 // tracker
     bool good = false;                                                   // tracker
     std::uint32_t rate = 0, burst = 0;                                   // garp_rate

@@ -135,6 +135,8 @@ private:
         for (const auto& each : facts_.events)
             if (each.name == "two-masters" && each.event.to == "settled")
                 last.clear();  // that host was the other director
+            else if (each.name == "address-conflict" && each.event.to == "settled")
+                std::erase_if(last, [&each](const auto& entry) { return entry.second->object == each.event.object; });
             else if (each.name == "address-conflict" && facts_.now->taken - each.event.time < std::chrono::minutes(10))
                 last[each.event.message] = &each.event;
         for (const auto& [message, event] : last)

@@ -86,7 +86,7 @@ MainLoop::MainLoop(asio::io_context& loop, const Options& options)
                     },
                 .on_tracker = [this](const auto& tracker, const auto& result) { emitter()(event_of(tracker, result)); },
                 .on_change = observer()}),
-      conflicts_(loop, emitter()),
+      conflicts_(loop, emitter(), [this](const std::string& router) { routers_.send_garp(router); }),
       sessions_(loop, emitter(), handler()),
       exports_(loop, emitter()),
       warden_(loop, {.emit = emitter(), .on_lapse = [this] { exports_.repair(); }, .on_ready = observer()}),

@@ -86,6 +86,26 @@ def test_another_host_with_the_address_is_found(cluster):
     assert len(told) == 1 and mac in told[0] and VIP in told[0], told
 
 
+@pytest.mark.parametrize("virtual_mac", ["false", "true"])
+def test_clients_return_when_the_other_host_gives_the_address_up(cluster, virtual_mac):
+    def neighbour() -> str:
+        return json.loads(client.run(["ip", "-j", "neigh", "show", VIP]).stdout)[0]["lladdr"]
+
+    d1, rival, client = cluster["d1"], cluster["d2"], cluster["c1"]
+    first = Director(d1, config(150, extra=f'garp_repeat = ["100ms"]\ngarp_refresh = "0s"\nvirtual_mac = {virtual_mac}')).start()
+    wait_for(lambda: holds(d1), 20, "master")
+    client.run(["ping", "-c1", VIP])
+    right = neighbour()
+    rival.run(["ip", "addr", "add", f"{VIP}/32", "dev", "eth0"])
+    wait_for(lambda: "also has the virtual address" in first.log(), 30, "lvsd reports the conflict")
+    rival.run(["arping", "-U", "-c3", "-I", "eth0", VIP])
+    assert neighbour() != right and "no longer has" not in first.log()
+    rival.run(["ip", "addr", "del", f"{VIP}/32", "dev", "eth0"])
+    wait_for(lambda: neighbour() == right, 20, "the silent client has the master's MAC address again")
+    wait_for(lambda: f"no longer has the virtual address {VIP}" in first.log(), 20, "lvsd reports the end")
+    assert "also has the virtual" not in d1.run(["lvsctl", "--socket", first.socket, "--json", "doctor"], check=False).stdout
+
+
 def test_a_missing_interface_of_one_address_leaves_the_others(cluster):
     d1 = cluster["d1"]
     text = config(150, extra='excluded_addresses = ["198.51.100.1/24 dev late0"]')

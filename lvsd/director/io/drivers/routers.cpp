@@ -60,6 +60,10 @@ void Routers::set_results(const DesiredRouters& desired, const Results& results)
                                        : on_result(tracker, result->second);
 }
 
+void Routers::send_garp(const std::string& router) {
+    if (vrrp_) vrrp_->send_garp(router);
+}
+
 void Routers::steer(const Steer& steer) {
     if (!vrrp_) return;
     if (steer.action == Steer::Action::hold) vrrp_->hold(steer.router);

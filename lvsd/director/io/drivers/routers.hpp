@@ -34,10 +34,11 @@ public:
     [[nodiscard]] const vrrp::VrrpService* service() const { return vrrp_ ? &*vrrp_ : nullptr; }  // null: not started
 
     using Results = std::map<std::string, model::TrackerResult>;  // by tracker
-    // These three do nothing before start(). `results`: those of the trackers that the director judges itself.
+    // These do nothing before start(). `results`: those of the trackers that the director judges itself.
     [[nodiscard]] Result<void> reconcile(const DesiredRouters& desired, const Results& results);
     void set_results(const DesiredRouters& desired, const Results& results);
     void steer(const Steer& steer);
+    void send_garp(const std::string& router);
     void set_members(const std::vector<model::AdvertMember>& members);  // call it again after reconcile()
     // The last result of each file, process and script.
     [[nodiscard]] Results results() const { return trackers_ ? trackers_->results() : Results(); }
