@@ -68,6 +68,9 @@ constexpr std::array kWords{
     Word{"delay_before_retry", "`fast_interval` of the check"},
     Word{"retry", "`fall` of the check"},
     Word{"url", "`path` of the check"},
+    Word{"uri", "`path` of the check"},
+    Word{"vip", "`addresses` in [virtual_router.NAME], or `address` in [virtual_service.NAME]"},
+    Word{"snat", "`forward = \"fullnat\"`"},
     Word{"TCP_CHECK", "`check = \"tcp\"`"},
     Word{"HTTP_GET", "`check = { kind = \"http\" }`"},
     Word{"SSL_GET", "`check = { kind = \"https\" }`"},
@@ -103,8 +106,8 @@ constexpr std::array kWords{
     Word{"set_path", "`rewrite` of a route"},
     Word{"replace_path", "`rewrite` of a route"},
     Word{"tcp_request", "`allow` or `deny`"},
-    Word{"timeout_server", "`timeout`"},
-    Word{"timeout_client", "`timeout`"},
+    Word{"timeout_server", "`timeout` for HTTP, and `stream_timeout` for TCP"},
+    Word{"timeout_client", "`timeout` for HTTP, and `stream_timeout` for TCP"},
     Word{"timeout_connect", "`connect_timeout`"},
     Word{"timeout_queue", "`queue_timeout`"},
     Word{"timeout_tunnel", "`stream_timeout`"},
@@ -130,6 +133,7 @@ constexpr std::array kWords{
     Word{"accept_proxy", "`proxy_protocol_from`"},
     Word{"forwardfor", "`x_forwarded`"},
     Word{"stick", "`persistence`, or `sticky_cookie` of a route"},
+    Word{"sticky", "`persistence`, or `sticky_cookie` of a route"},
     Word{"stick_on", "`persistence`, or `sticky_cookie` of a route"},
     Word{"stick_table", "`persistence` or `rate_limit`"},
     Word{"ssl", "`certificates` for clients, and `server_tls` for servers"},
@@ -176,6 +180,8 @@ std::string suggest_value(std::string_view word, std::span<const std::string_vie
             return fmt::format(", did you mean \"{}\"?", candidate);
     if (small == "https" && std::ranges::count(choices, std::string_view("http1")) != 0)
         return "; for TLS to the servers, add `server_tls = true`";
+    if (small.starts_with("http") && std::ranges::count(choices, std::string_view("sctp")) != 0)
+        return "; a service with `routes` speaks HTTP";
     return suggest(word, choices, '"');
 }
 

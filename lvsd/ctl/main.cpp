@@ -79,7 +79,10 @@ int run(Frame& frame) {
 // CLI11 calls an unknown command a missing one.
 int report_usage(const Frame& frame, const CLI::ParseError& error) {
     const auto unknown = frame.app.remaining();
-    const bool is_unknown = frame.app.get_subcommands().empty() && !unknown.empty() && !unknown[0].starts_with('-');
+    const auto groups = frame.app.get_subcommands();
+    const auto& last = groups.empty() ? frame.app : *groups.front();
+    const bool lacks_command = last.get_require_subcommand_min() > last.get_subcommands().size();
+    const bool is_unknown = lacks_command && !unknown.empty() && !unknown[0].starts_with('-');
     return ctl::report_failure(
         (is_unknown ? "there is no command " + unknown[0] : error.what()) + "\nRun with --help for more information.",
         ctl::kUsage);

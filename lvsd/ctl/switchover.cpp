@@ -40,8 +40,8 @@ void warn_of_losses(const state::Snapshot& snapshot) {
     for (const auto& service : snapshot.services) {
         const bool has_limit = service.full_nat.contains("failover"), is_proxied = service.forward == "proxy";
         if (service.active_connections != 0 && (has_limit || is_proxied))
-            fmt::print(stderr, "lvsctl: the {} connections of {} can break: {}\n", service.active_connections,
-                       printable(service.name), is_proxied ? "lvsd-proxy has them" : "full NAT " + service.full_nat);
+            fmt::print(stderr, "lvsctl: connections of {} can break ({} open): {}\n", printable(service.name),
+                       service.active_connections, is_proxied ? "lvsd-proxy has them" : "full NAT " + service.full_nat);
     }
 }
 

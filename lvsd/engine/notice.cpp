@@ -328,6 +328,7 @@ private:
         for (const auto* owner : owners) {
             compare(former, *owner);
             find_unchecked(former, *owner);
+            find_lost_roles(former, *owner);
             check_sorry(former, *owner);
             check_served(former, *owner);
             if (successor == successors_.end() || successor->second != owner)
@@ -426,6 +427,18 @@ private:
                                     (is_untried(server) || server.state == ServerState::down);
             if (!had.contains(server.address) && (is_assumed || (server.checks.empty() && takes_clients(next, server))))
                 notice_.may("connections go to {} without a passed check",
+                            fmt::format("{} of {}", to_string(server.address), next.config->name));
+        }
+    }
+
+    // A replica passes a check that no longer asks for the role.
+    void find_lost_roles(const ServiceStatus& former, const ServiceStatus& next) {
+        for (const auto& server : former.servers) {
+            if (server.role != Role::other) continue;
+            const auto same = std::ranges::find(next.servers, server.address, &ServerStatus::address);
+            if (same != next.servers.end() && !same->is_leaving && same->role != Role::other && !is_untried(*same) &&
+                !fails_trial(*same))
+                notice_.may("connections can go to {}, which has another role",
                             fmt::format("{} of {}", to_string(server.address), next.config->name));
         }
     }

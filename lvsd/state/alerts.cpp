@@ -150,7 +150,7 @@ private:
                 add(kCluster, {}, warning, "",
                     "lvsctl status --all  # on both: do the same servers have the same weights?");
             else if (warning.contains("another key"))
-                add(kCluster, {}, warning, "", kSameKey);
+                add(kCluster, {}, warning, "this is harmless if that director belongs to another cluster", kSameKey);
             else
                 add(kCluster, {}, warning, "",
                     cluster.members.empty()

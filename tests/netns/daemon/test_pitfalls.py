@@ -87,3 +87,32 @@ def test_a_route_that_fails_every_request_has_an_alert(make_cluster):
     cluster["s1"].serve("web", SERVER)
     wait_for(lambda: cluster["c1"].run(["curl", "-sf", f"http://{NETWORK.vip}/"]) and
              not any(alert.startswith("route-failing: ") for alert in director.alerts()), 30, "the alert has ended", 0.5)
+
+
+def test_the_plan_warns_of_a_check_that_a_replica_passes(make_cluster):
+    def database(*paths: str) -> str:
+        checks = ", ".join(f'{{ kind = "http", path = "{path}" }}' for path in paths)
+        return config() + f"""virtual_service.db = {{ address = "{NETWORK.vip}:5432", forward = "proxy", select = "one", \
+            servers = ["{SERVER}", "{SERVER}08"], checks = [{checks}] }}"""
+
+    cluster = make_cluster(NETWORK)
+    server = cluster["s1"]
+    (server.directory / "nginx.conf").write_text("""daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
+        http { access_log off; server { listen 80; return 200; }
+               server { listen 8008; location ~ ^/(primary|leader) { return 503; } location / { return 200; } } }""")
+    server.start("nginx", ["nginx", "-p", server.directory, "-c", "nginx.conf"])
+    director = Member(cluster["d1"], database("/primary", "/health")).start()
+    director.wait_servers("db", {SERVER: "up", f"{SERVER}08": "standby"}, 60)
+    for paths, is_risky in ((["/primry"], True), (["/health"], True), (["/leader"], False), (["/primary", "/liveness"], False)):
+        director.config.write_text(database(*paths))
+        plan = " ".join(director.lvsctl("plan", check=False).stdout.split())
+        assert (f"connections can go to {SERVER}08 of db, which has another role" in plan) == is_risky, plan
+
+
+def test_unknown_words_get_ours(make_cluster):
+    director = Member(make_cluster(NETWORK)["d1"], "")
+    for line, hint in (("snat = true", '`forward = "fullnat"`'), ("sticky = true", "`sticky_cookie`"), ("vip = 1", "`address`"),
+                       ('check = { kind = "http", uri = "/" }', "`path`"), ('protocol = "http"', "`routes`")):
+        director.config.write_text(f'[virtual_service.web]\naddress = "{NETWORK.vip}:80"\nservers = ["{SERVER}"]\n{line}\n')
+        assert hint in director.node.run(["lvsd", "--check", "--config", director.config], check=False).stderr
+    assert "there is no command show" in director.lvsctl("config", "show", check=False).stderr

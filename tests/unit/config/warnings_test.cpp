@@ -144,7 +144,7 @@ TEST(OtherWords, OfHaproxyAreKnownInEachSpelling) {
              {"maxconn", "`upper_threshold` of a server"},
              {"balance", "`scheduler`"},
              {"send-proxy", "`proxy_protocol` of a service"},
-             {"'timeout server'", "`timeout`"},
+             {"'timeout server'", "`timeout` for HTTP, and `stream_timeout` for TCP"},
              {"timeout_connect", "`connect_timeout`"},
              {"'option httpchk'", "`check = { kind = \"http\" }`"}})
         EXPECT_THAT(errors_of(std::string("[virtual_service.s]\nfwmark = 1\n") + theirs + " = 1\n"),
