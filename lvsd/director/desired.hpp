@@ -173,6 +173,9 @@ struct Steer {
     std::string router;
     Action action = Action::hold;
 };
+struct SendGarp {  // does nothing on a backup
+    std::string router;
+};
 struct SendConnections {
     RequestId id{};
     bool verifies = false;  // ask the other directors whether they have arrived
@@ -183,8 +186,8 @@ struct ListSessions {  // only one runs at a time
 struct ResetSessions {};        // the listed servers have left the table
 struct KillOrphanedProxies {};  // former lvsd-proxy processes that share no memory with this lvsd
 using Effect = std::variant<Emit, EmitChanges, LogWarning, Reply, ReadConfig, LookUp, ReadHost, ReadTable, ReadServices,
-                            RunChecks, Steer, SendConnections, ListSessions, ResetSessions, KillOrphanedProxies,
-                            WriteFiles, cluster::LinkCommand>;
+                            RunChecks, Steer, SendGarp, SendConnections, ListSessions, ResetSessions,
+                            KillOrphanedProxies, WriteFiles, cluster::LinkCommand>;
 
 struct Outbox {
     std::optional<engine::Patch> patch;  // absent: IPVS is not concerned

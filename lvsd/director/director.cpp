@@ -69,7 +69,7 @@ Outbox Director::step(Time now, const Observed& observed) {
     derive_cluster(now);
     derive(now, observed);
     send_replies(now);
-    if (!changes_.empty()) out_.effects.emplace_back(EmitChanges{std::exchange(changes_, {})});
+    emit_changes();
     is_due_ |= desired_.phase == Phase::finishing && !out_.effects.empty();  // the exit waits for them
     return std::exchange(out_, {});
 }
@@ -96,8 +96,26 @@ std::optional<Time> Director::deadline() const {
     return due == Time::max() ? std::nullopt : std::optional(due);
 }
 
+// A server that was down may have missed the gratuitous ARP of a failover, and would send its responses to the backup.
+void Director::emit_changes() {
+    if (changes_.empty()) return;
+    std::set<IpAddress> returned;
+    for (const auto& change : changes_)
+        if (const auto* server = std::get_if<engine::ServerChanged>(&change);
+            server && server->from == engine::ServerState::down)
+            returned.insert(server->server.address);
+    out_.effects.emplace_back(EmitChanges{std::exchange(changes_, {})});
+    if (returned.empty()) return;
+    const auto has_returned = [&returned](const Prefix& network) {
+        return std::ranges::any_of(returned, [&network](const IpAddress& each) { return contains(network, each); });
+    };
+    for (const auto& router : engine_.config().routers)
+        if (std::ranges::any_of(router.addresses, has_returned) || std::ranges::any_of(router.excluded, has_returned))
+            out_.effects.emplace_back(SendGarp{router.name});
+}
+
 void Director::add(Effect effect) {
-    if (!changes_.empty()) out_.effects.emplace_back(EmitChanges{std::exchange(changes_, {})});
+    emit_changes();
     out_.has_changed |= std::holds_alternative<Emit>(effect);
     out_.effects.push_back(std::move(effect));
 }

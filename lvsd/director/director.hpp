@@ -188,6 +188,7 @@ private:
     bool on(Time now, Stored& stored);
     bool on(Time now, ConnectionsSent& sent);
     bool on(Time now, SessionsListed& listed);
+    void emit_changes();
     void add(Effect effect);
     void emit(Time now, events::Event event) { add(Emit{std::move(event), now}); }
     void emit(Time now, std::vector<events::Event> events);

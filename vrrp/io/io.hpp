@@ -141,7 +141,7 @@ public:
     void hold(const std::string& router);
     void release(const std::string& router);
     void failover(const std::string& router);
-    // An IPv4 master sends gratuitous ARP as after a takeover.
+    // A master sends gratuitous ARP and neighbour advertisements as after a takeover.
     void send_garp(const std::string& router);
 
     [[nodiscard]] int event_fd()

@@ -387,10 +387,11 @@ void VrrpThread::carry_out(Command& command) {
         case Command::Kind::failover:
             return steer(now, command.router, Failover{});
         case Command::Kind::garp:
-            if (const auto found = instances_.find({command.router, Family::ipv4}); found != instances_.end()) {
-                found->second->announce_again(now);
-                after(*found->second);
-            }
+            for (const auto family : {Family::ipv4, Family::ipv6})
+                if (const auto found = instances_.find({command.router, family}); found != instances_.end()) {
+                    found->second->announce_again(now);
+                    after(*found->second);
+                }
             return;
         case Command::Kind::garp_rate:
             return set_garp_rate(command.rate, command.burst);

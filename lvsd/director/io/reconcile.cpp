@@ -204,6 +204,7 @@ void MainLoop::carry_out(Effect& effect) {
         kernel_->reconciler().reconcile_services(std::move(read->keys));
     if (const auto* run = std::get_if<RunChecks>(&effect)) checks_->workers().run_now(run->ids);
     if (const auto* steer = std::get_if<Steer>(&effect)) routers_.steer(*steer);
+    if (const auto* garp = std::get_if<SendGarp>(&effect)) routers_.send_garp(garp->router);
     if (auto* list = std::get_if<ListSessions>(&effect))
         sessions_.list(std::move(list->departures), desired().kernel.value.source_nat.has_value());
     if (std::holds_alternative<ResetSessions>(effect)) sessions_.reset();

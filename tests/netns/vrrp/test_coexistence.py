@@ -86,22 +86,41 @@ def test_another_host_with_the_address_is_found(cluster):
     assert len(told) == 1 and mac in told[0] and VIP in told[0], told
 
 
+def neighbour(node) -> str:
+    return json.loads(node.run(["ip", "-j", "neigh", "show", VIP]).stdout)[0]["lladdr"]
+
+
+def test_a_server_that_missed_a_failover_learns_the_master_when_it_returns(cluster):
+    server, address = cluster["c1"], f"{cluster['c1'].address()}:80"
+    director = Director(cluster["d1"], config(150, extra='garp_repeat = []\ngarp_refresh = "0s"') + f"""
+[virtual_service.web]
+address = "{VIP}:80"
+forward = "proxy"
+servers = ["{address}"]
+check = {{ kind = "tcp", interval = "500ms", timeout = "500ms" }}
+""").start()
+    director.wait_servers("web", {address: "down"})
+    wait_for(lambda: holds(cluster["d1"]), 20, "master")
+    server.run(["ping", "-c1", VIP])
+    right = neighbour(server)
+    server.run(["ip", "neigh", "replace", VIP, "dev", "eth0", "lladdr", "02:00:00:00:00:02", "nud", "stale"])
+    server.serve("web", address)
+    wait_for(lambda: neighbour(server) == right, 20, "the server has the master's MAC address")
+
+
 @pytest.mark.parametrize("virtual_mac", ["false", "true"])
 def test_clients_return_when_the_other_host_gives_the_address_up(cluster, virtual_mac):
-    def neighbour() -> str:
-        return json.loads(client.run(["ip", "-j", "neigh", "show", VIP]).stdout)[0]["lladdr"]
-
     d1, rival, client = cluster["d1"], cluster["d2"], cluster["c1"]
     first = Director(d1, config(150, extra=f'garp_repeat = ["100ms"]\ngarp_refresh = "0s"\nvirtual_mac = {virtual_mac}')).start()
     wait_for(lambda: holds(d1), 20, "master")
     client.run(["ping", "-c1", VIP])
-    right = neighbour()
+    right = neighbour(client)
     rival.run(["ip", "addr", "add", f"{VIP}/32", "dev", "eth0"])
     wait_for(lambda: "also has the virtual address" in first.log(), 30, "lvsd reports the conflict")
     rival.run(["arping", "-U", "-c3", "-I", "eth0", VIP])
-    assert neighbour() != right and "no longer has" not in first.log()
+    assert neighbour(client) != right and "no longer has" not in first.log()
     rival.run(["ip", "addr", "del", f"{VIP}/32", "dev", "eth0"])
-    wait_for(lambda: neighbour() == right, 20, "the silent client has the master's MAC address again")
+    wait_for(lambda: neighbour(client) == right, 20, "the silent client has the master's MAC address again")
     wait_for(lambda: f"no longer has the virtual address {VIP}" in first.log(), 20, "lvsd reports the end")
     assert "also has the virtual" not in d1.run(["lvsctl", "--socket", first.socket, "--json", "doctor"], check=False).stdout
 

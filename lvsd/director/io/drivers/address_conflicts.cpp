@@ -34,7 +34,7 @@ events::Event conflict_event(const std::string& router, Level level, std::string
 
 }  // namespace
 
-AddressConflictDetector::AddressConflictDetector(asio::io_context& loop, Emit emit, SendGarp send_garp)
+AddressConflictDetector::AddressConflictDetector(asio::io_context& loop, Emit emit, GarpSender send_garp)
     : emit_(std::move(emit)), send_garp_(std::move(send_garp)), readable_(loop), timer_(loop), conflict_timer_(loop) {}
 
 void AddressConflictDetector::configure(const model::Config& config) {

@@ -23,8 +23,8 @@ namespace lvs::director {
 class AddressConflictDetector {
 public:
     using Emit = std::function<void(events::Event)>;
-    using SendGarp = std::function<void(const std::string& router)>;
-    AddressConflictDetector(asio::io_context& loop, Emit emit, SendGarp send_garp);
+    using GarpSender = std::function<void(const std::string& router)>;
+    AddressConflictDetector(asio::io_context& loop, Emit emit, GarpSender send_garp);
 
     void configure(const model::Config& config);
     void set_masters(const std::set<std::string>& routers);  // the IPv4 masters
@@ -49,7 +49,7 @@ private:
     [[nodiscard]] bool is_held(const Address& address) const;  // its router has been master for kSettled
 
     Emit emit_;
-    SendGarp send_garp_;
+    GarpSender send_garp_;
     std::map<IpAddress, Address> addresses_;
     std::map<std::string, Time> masters_;                       // when each router became master
     std::map<std::pair<IpAddress, vrrp::Mac>, Time> reported_;  // when each conflict was last reported
