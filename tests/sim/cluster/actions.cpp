@@ -51,7 +51,16 @@ dbus::Command local_apply(bool force) {
             .scope = dbus::Command::Scope::local};
 }
 
-// Each history has a random subset of the kinds. Half of the actions begin while the last one is unfinished.
+// Orders of actions that have had faults, and that chance alone makes too rarely. Each has its longest pause.
+static const std::vector<std::vector<std::pair<Kind, Duration>>> kMotifs{
+    {{Kind::reload, 80ms}, {Kind::restart, 8s}},
+    {{Kind::disk_fails, 5ms}, {Kind::reload, 300ms}, {Kind::restart_edited, 8s}},
+    {{Kind::connect, 5ms}, {Kind::restart, 8s}, {Kind::server_command, 60s}},
+    {{Kind::server_command, 300ms}, {Kind::dns_changes, 60s}},
+    {{Kind::kernel_refuses, 5ms}, {Kind::reload, 50ms}, {Kind::server_command, 20ms}, {Kind::reload, 8s}}};
+
+// Each history has a random subset of the kinds, and half of them repeat a motif. Half of the other actions begin while
+// the last one is unfinished.
 std::vector<Action> history_of(std::uint64_t seed) {
     Random random(~seed);
     std::vector<Kind> kinds{Kind::reload, Kind::reload, Kind::reload, Kind::connect, Kind::connect};
@@ -67,6 +76,10 @@ std::vector<Action> history_of(std::uint64_t seed) {
         const auto longest = random.chance(50) ? (random.chance(50) ? 5ms : 300ms) : 8000ms;
         action = {pick(random, kinds), random.next(), Duration(random.between(0, Duration(longest).count()))};
     }
+    const auto& motif = pick(random, kMotifs);
+    for (std::size_t start = 0, end = random.chance(50) ? out.size() : 0; start < end; start += 6)
+        for (auto at = start; const auto& [kind, longest] : motif)
+            out[at++] = {kind, random.next(), Duration(random.between(0, longest.count()))};
     return out;
 }
 

@@ -82,6 +82,17 @@ std::string change_key(void* object, const model::Members& members, Random& rand
     }
 }
 
+void add_routes(model::VirtualService& service, Random& random) {
+    for (auto& route = service.routes.emplace_back(); const auto& server : service.servers)
+        route.servers.emplace_back(server.address, server.host);
+    if (random.chance(50)) service.routes.back().action.sticky_cookie = "to";
+    if (service.servers.size() > 1 && random.chance(50)) {  // a route with only a backup server
+        service.servers.back().tier = 1;
+        service.routes.emplace_back().match.paths = {"/api/"};
+        service.routes.back().servers = {service.routes.front().servers.back()};
+    }
+}
+
 std::string edit_routes(model::VirtualService& service, Random& random) {
     auto& routes = service.routes;
     if (!service.servers.empty() && random.chance(30)) {
@@ -153,14 +164,7 @@ std::string edit_service(model::Config& config, model::VirtualService& service, 
     } else if (choice == 3 && random.chance(30)) {
         service.forward = service.is_proxied() ? model::Forward::nat : model::Forward::proxy;
     } else if (choice == 3) {
-        for (auto& route = service.routes.emplace_back(); const auto& server : service.servers)
-            route.servers.emplace_back(server.address, server.host);
-        if (random.chance(50)) service.routes.back().action.sticky_cookie = "to";
-        if (service.servers.size() > 1 && random.chance(50)) {  // a route with only a backup server
-            service.servers.back().tier = 1;
-            service.routes.emplace_back().match.paths = {"/api/"};
-            service.routes.back().servers = {service.routes.front().servers.back()};
-        }
+        add_routes(service, random);
     }
     if (choice == 4) pick(random, config.services).more.push_back(std::get<Endpoint>(service.match));
     if (choice >= 4) config.services.erase(config.services.begin() + (&service - config.services.data()));
@@ -221,7 +225,10 @@ model::Config first_config(Random& random) {
             server.forward = service.forward;
     }
     add_router(config, "r", 51);
-
+    if (auto with_routes = config; random.chance(30)) {
+        add_routes(with_routes.services.front(), random);
+        if (parsed(with_routes).config) config = with_routes;
+    }
     if (random.chance(30)) {
         config.trackers.push_back(
             {.name = "t", .kind = model::TrackerKind::service, .target = "a", .address = {}, .script = {}, .user = {}});

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Plants the faults of mutants.txt into the cluster simulator, which must find each within 60 s.
+"""Plants the faults of mutants.txt into the cluster simulator, which must find each within 5,000 histories.
 
 mutants.py BUILD_DIR [--only PATTERN]   BUILD_DIR is a release build that has cluster_sim
 mutants.py --check                      builds nothing, and makes sure that every entry fits its source file
@@ -12,7 +12,6 @@ import json
 import os
 import re
 import shlex
-import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -22,7 +21,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "lint"))
 from common import ROOT, finish  # noqa: E402  (the path comes first)
 from mutants import misfits, read_table  # noqa: E402
 
-SECONDS = 60  # processor time
+HISTORIES = 5000
 SWITCH = """#pragma once
 #include <cstdlib>
 #include <string_view>
@@ -68,13 +67,12 @@ def build_program(build: Path, mutants) -> Path:
     return out / "cluster_sim"
 
 
-def hunt(program: Path, name: str, count: int = 1_000_000) -> tuple[bool, str]:
-    """Whether the simulator fails or crashes within its time, and how."""
+def hunt(program: Path, name: str, count: int = HISTORIES) -> tuple[bool, str]:
+    """Whether the simulator fails or crashes within so many histories, and how."""
     before = os.times()
-    done = subprocess.run(["prlimit", f"--cpu={SECONDS}", program, "--count", str(count)], env={**os.environ, "MUTANT": name},
-                          text=True, capture_output=True, check=False)
+    done = subprocess.run([program, "--count", str(count)], env={**os.environ, "MUTANT": name}, text=True, capture_output=True, check=False)
     seconds = os.times().children_user + os.times().children_system - before.children_user - before.children_system
-    if done.returncode in (0, -signal.SIGKILL, -signal.SIGXCPU):
+    if done.returncode == 0:
         return False, f"nothing in {seconds:.0f} s"
     failures = re.findall(r"FAILED: (.*)", done.stdout) or [f"a crash ({done.returncode}) {done.stderr[-200:]}"]
     return True, f"{seconds:.1f} s, {failures[-1]}"
