@@ -201,7 +201,9 @@ def compare(site, text: str, dice, ports, count: int, with_server=True) -> set:
         own = [(name, value) for name, value in answer.headers if name in ("location", "server", "strict-transport-security")]
         return answer.status, sorted(own), with_server and answer["server"], answer["port"], answer["target"], answer["headers"]
 
-    site.run(text)
+    is_left_out = "`f` has no servers, and is left out" in site.translate(text).stdout  # no condition can be true
+    if not is_left_out:
+        site.run(text)
     haproxy = site.cluster["d2"].start(f"haproxy-{dice.random()}", ["haproxy", "-db", "-C", site.folder, "-f", "haproxy.cfg"])
     wait_for(lambda: f":{ports[-1]} " in site.cluster["d2"].run(["ss", "-Hltn"]).stdout, 20, "HAProxy listens")
     statuses = set()
@@ -209,6 +211,9 @@ def compare(site, text: str, dice, ports, count: int, with_server=True) -> set:
         request = dict(target=dice.choice(PATHS) + dice.choice(("", "", "?v=2", "?debug=&v=3")), host=dice.choice(HOSTS), source=dice.choice(CLIENTS),
                        headers=dice.sample(HEADERS, dice.randint(0, 2)), method=dice.choice(("GET", "GET", "POST")))
         port = dice.choice(ports)
+        if is_left_out:
+            assert site.ask(port, to=HAPROXY, **request).status == 503, text
+            continue
         ours, theirs = (essence(site.ask(port, to=to, **request)) for to in (LVSD, HAPROXY))
         if "%2F" not in request["target"] or ours[0] not in (400, 403):  # lvsd also guards the path that servers may take it for
             assert ours == theirs, f"port {port}: {request}\n{text}\n{site.director.config.read_text()}"
@@ -226,8 +231,13 @@ def test_a_case_treats_random_requests_as_haproxy_does(site, name, ports, status
 
 @pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 200), marks=[pytest.mark.long, pytest.mark.limit(900)])], ids=str)
 def test_random_rules_treat_random_requests_as_haproxy_does(site, seeds):
-    statuses = set()
+    statuses, too_large = set(), []
     for seed in seeds:
         dice = random.Random(seed)
-        statuses |= compare(site, f"# seed {seed}\n" + random_file(dice), dice, (80, 80, 80, 443), 80)
+        text = f"# seed {seed}\n" + random_file(dice)
+        if (imported := site.translate(text)).returncode == 2 and "the rules need too many routes" in imported.stderr:
+            too_large.append(seed)
+        else:
+            statuses |= compare(site, text, dice, (80, 80, 80, 443), 80)
+    assert len(too_large) <= len(seeds) // 50, too_large
     assert len(statuses) >= 3

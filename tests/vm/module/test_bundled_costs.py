@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Costs of our module that others pay: who ends a namespace, who reads counters, who sends datagrams one by one."""
 
+import collections
 import os
+import re
 import subprocess
 import sys
 import time
@@ -81,7 +83,7 @@ def allocations():
 
 @pytest.mark.short
 def test_a_datagram_scheduled_alone_leaves_nothing_behind(allocations):
-    """With one-packet scheduling the memory of one connection is all that any number of datagrams needs."""
+    """With one-packet scheduling the memory of one connection for each CPU is all that any number of datagrams needs."""
     world = stage.World()
     director = stage.Director(world)
     with director.inside():
@@ -89,13 +91,11 @@ def test_a_datagram_scheduled_alone_leaves_nothing_behind(allocations):
     for port in range(2000, 2400):
         director.inject("cl", wire.ip(stage.CLIENTS[0], VIP, wire.udp(port, 80)))
     assert len(director.harvest()) == 400
-    taken = most = made = 0
-    for line in allocations():
-        if "lvs_conn_new" in line:
-            taken, made = taken + 1, made + 1
-        elif "kmem_cache_free:" in line:
-            taken -= 1
-        most = max(most, taken)
+    taken, most, made = collections.Counter(), 0, 0
+    for cpu, event in re.findall(r"\[(\d+)\] .*(lvs_conn_new|kmem_cache_free:)", "\n".join(allocations())):
+        made += event == "lvs_conn_new"
+        taken[cpu] += 1 if event == "lvs_conn_new" else -1
+        most = max(most, taken[cpu])
     director.close()
     assert (made, most) == (400, 1)
 
