@@ -3,6 +3,7 @@
 // lvsd: reads the command line and the configuration, then hands over to App (director/io/run.hpp).
 #include <fmt/core.h>
 #include <malloc.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -210,13 +211,14 @@ int run(const Arguments& arguments) {
     return run_daemon(arguments, std::move(loaded));
 }
 
-// Reading a large table allocates and frees a hundred megabytes. With these limits malloc keeps freed memory and grows
-// in steps large enough for huge pages, so the kernel does not fault the same memory in again page by page.
+// Reading a large table allocates and frees a hundred megabytes. With these limits malloc keeps freed memory, so the
+// kernel does not fault it in again. Transparent huge pages would cost 2 MB for each thread; the children inherit their ban.
 void tune_memory() {
     constexpr int kMiB = 1024 * 1024;
     ::mallopt(M_MMAP_THRESHOLD, 32 * kMiB);
     ::mallopt(M_TRIM_THRESHOLD, 64 * kMiB);
     ::mallopt(M_TOP_PAD, 8 * kMiB);
+    ::prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
 }
 
 }  // namespace

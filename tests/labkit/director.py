@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """lvsd on a node of a cluster: its configuration, its process, its state."""
 
+import collections
 import json
 import os
 import re
@@ -115,6 +116,14 @@ class Director:
 
 def wardens(node) -> list[int]:
     return sorted(set(node.pids()) & set(map(int, node.run(["pgrep", "-x", "lvsd-warden"], check=False).stdout.split())))
+
+
+def memory_by_program(nodes) -> collections.Counter:
+    """The KB of anonymous memory that the processes of these nodes have in RAM."""
+    memory = collections.Counter()
+    for status in (Path(f"/proc/{pid}/status").read_text() for node in nodes for pid in node.pids()):
+        memory[status.split()[1]] += int(re.search(r"RssAnon:\s*(\d+)", status)[1])
+    return memory
 
 
 class Member(Director):

@@ -10,13 +10,14 @@ import time
 from pathlib import Path
 
 from ..cluster import Cluster
+from ..director import memory_by_program
 from ..machine.units import install, shell
 from ..say import say
 from ..waiting import NotInTime, wait_for
 from .events import Events
 from .site import PATIENCE_S, Site, network
 from .traffic import Traffic
-from .verdict import UNEXCUSED, excuse
+from .verdict import REFUSED_BY_DR, UNEXCUSED, excuse
 
 GENTLE_SHARE = 0.25  # In this last part no process is replaced, because a new one would hide the leaks of the old one.
 GROWTH = 1.2  # memory may grow so much: lvsd fills its ring of events, and allocators keep what they once needed
@@ -30,11 +31,9 @@ def row(what: str, found, met="-") -> dict:
 def resources(site: Site) -> dict[str, int]:
     """The sums of both directors."""
     pids = [Path(f"/proc/{pid}") for director in site.directors for pid in director.node.pids()]
-    memory = collections.Counter()
-    for pid in pids:
-        memory[f"{MEMORY_OF}{(pid / 'comm').read_text().strip()}"] += int(re.search(r"RssAnon:\s*(\d+)", (pid / "status").read_text())[1])
+    memory = memory_by_program(director.node for director in site.directors)
     return {"processes": len(pids), "descriptors": sum(len(list((pid / "fd").iterdir())) for pid in pids),
-            "memory in KB": memory.total(), **dict(sorted(memory.items()))}
+            "memory in KB": memory.total(), **{MEMORY_OF + name: size for name, size in sorted(memory.items())}}
 
 
 def resources_at_rest(site: Site) -> dict[str, int]:
@@ -73,7 +72,8 @@ def traffic_rows(traffic: Traffic, events: Events) -> list[dict]:
     for title, is_session in (("sessions broken", True), ("requests failed", False)):
         excuses = collections.Counter({UNEXCUSED: 0})
         excuses.update(excuse(failure, events.losses) for failure in traffic.failures if bool(failure.server) == is_session)
-        rows += [row(f"{title} {why}", count, count == 0 if why == UNEXCUSED else "-") for why, count in sorted(excuses.items())]
+        rows += [row(f"{title} {why}", count, count == 0 if why in (UNEXCUSED, REFUSED_BY_DR) else "-")
+                 for why, count in sorted(excuses.items())]
     return rows
 
 
@@ -94,7 +94,6 @@ def complaints() -> list[dict]:
 def main(seconds: float, seed: int, folder: Path) -> None:
     install()
     shell("dmesg --clear")
-    Path("/sys/kernel/mm/transparent_hugepage/enabled").write_text("never")  # else a heap grows in steps of 2 MB
     with Cluster(network()) as cluster:
         site = Site(cluster)
         site.start()

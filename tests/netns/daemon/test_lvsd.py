@@ -256,3 +256,9 @@ def test_idle_means_idle(cluster):
     print(f"{used} wakeups in {rounds} s, {resident_kib(cluster['d1'])} KiB resident")
     assert used <= rounds * 4 + 12
     assert resident_kib(cluster["d1"]) <= 30 * 1024
+
+
+def test_no_process_takes_transparent_huge_pages(cluster):
+    """Debian's kernels would give each thread's heap and stack 2 MB at once."""
+    Director(cluster["d1"], router(150)).start().wait_routers("master")
+    assert {re.search(r"THP_enabled:\s+(\d)", Path(f"/proc/{pid}/status").read_text())[1] for pid in cluster["d1"].pids()} == {"0"}
