@@ -107,7 +107,7 @@ has 1 KB, and the key is ECDSA P-256. The number after a name is the release of 
 
 Requests a second, with TLS and 128 clients, at which the busiest worker would use its core fully. The machine has two cores, and
 the workers share them with the clients and the server. So these rates are computed from processor time, too, and were not reached.
-The workers of lvsd share one listening socket. One of them can take most connections of a burst, and the other then adds nothing.
+The workers of lvsd take new connections in turn, and a connection stays with its worker. The row with two differs much between runs.
 
 {_table(["workers", *PROXIES], per_second("workers: "))}
 ## IPVS
@@ -132,10 +132,11 @@ Two directors run under systemd with our module, in one emulated machine. Every 
 - The last quarter replaces no process, because a new process would hide the leaks of the old one.
 - A client does not know the server of a failed request. So the death of a server excuses every request that is in flight then.
 - A proxy is lost when it is killed, or when the master loses its power or a cable.
-- A request can fail if it begins after a server has died, and before its check has failed. With direct routing, the
-  server's reset goes straight to the client. And lvsd-proxy can use [an idle connection to that server](layer7.md#limits).
-  The CHANGELOG names the other cases.
-- The goal for memory allows a fifth more. One run cannot tell a slow leak from buffers that fill.
+- With direct routing, a killed server refuses requests until its check has failed. Its reset goes straight to the client, so
+  the director cannot try another server.
+- All requests are GETs. A POST can also fail on [an idle connection to a server without power](layer7.md#limits).
+- The goal for memory allows a fifth more, because lvsd keeps its last 8,192 events. `tests/netns/daemon/test_memory.py` shows
+  that the growth ends with them.
 
 {_table(["", "found", "goal"], ([name, row["found"], {True: "met", False: "**missed**", "-": ""}[row["met"]]] for name, row in soak.items()))}
 ## Repeat it
