@@ -136,7 +136,7 @@ Two directors run under systemd with our module, in one emulated machine. Every 
   the director cannot try another server.
 - All requests are GETs. A POST can also fail on [an idle connection to a server without power](layer7.md#limits).
 - The goal for memory allows a fifth more, because lvsd keeps its last 8,192 events. `tests/netns/daemon/test_memory.py` shows
-  that the growth ends with them.
+  that 2,000 changes add less than 3 % after those.
 
 {_table(["", "found", "goal"], ([name, row["found"], {True: "met", False: "**missed**", "-": ""}[row["met"]]] for name, row in soak.items()))}
 ## Repeat it
