@@ -119,8 +119,6 @@ def pair(make_cluster):
     first.wait_routers("master")
     first.wait_servers("web", {SERVER: "up", "10.77.0.11:9": "down"})
     first.lvsctl("weight", f"web/{SERVER}", "5")
-    first.node.run(["curl", "-sfk", "--resolve", f"example.org:443:{NETWORK.vip}", "https://example.org/"])
-    wait_for(lambda: "lvsd_server_response_seconds_count" in scrape(first), 20, "the request is counted")
     return first, second
 
 
@@ -152,6 +150,8 @@ def test_json_and_metrics_keep_their_members(pair):
         members.update(facts_of_json(document, line.split()[0]))
 
     def has_all() -> bool:
+        # `recent_rates` is empty below one connection a second.
+        first.node.run(["curl", "-sfk", "--http1.0", "--no-alpn", "--resolve", f"example.org:443:{NETWORK.vip}", "https://example.org/?[1-20]"])
         for line in ("services", "servers", "routers", "checks", "certificates", "history", "cluster", "version", "doctor",
                      "watch --no-follow --last 1", "plan"):
             ask(first, line)
