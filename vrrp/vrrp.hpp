@@ -210,6 +210,7 @@ inline constexpr std::size_t kNaSize = 86;
 struct Claim {
     IpAddress address;
     Mac mac{};
+    bool is_reply = false;
     friend bool operator==(const Claim&, const Claim&) = default;
 };
 // Parses a whole Ethernet frame. Returns nothing if it is not an ARP packet or claims no address.

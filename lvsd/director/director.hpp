@@ -20,8 +20,9 @@
 // cluster.cpp, cluster_commands.cpp, rollouts.cpp and server_orders.cpp connect it with lvsd/cluster.
 // choices.cpp agrees with the other directors on `select = "one"`, and closing.cpp ends the sessions of removed servers.
 // handoff.cpp and old_handoff.cpp have the durable state. host_names.cpp, certificates.cpp, self_check.cpp,
-// full_nat.cpp, named_checks.cpp and replies.cpp each have one smaller part. proxy/ derives the routes of lvsd-proxy and judges
-// their servers. status/ makes the events and the snapshot. tls/ has the certificates and ticket keys that the directors share.
+// address_conflicts.cpp, full_nat.cpp, named_checks.cpp and replies.cpp each have one smaller part. proxy/ derives the routes
+// of lvsd-proxy and judges their servers. status/ makes the events and the snapshot. tls/ has the certificates and ticket keys
+// that the directors share.
 // io/main_loop.hpp runs this machine in lvsd, and tests/sim/cluster runs it in virtual time.
 #pragma once
 

@@ -140,7 +140,7 @@ private:
             else if (each.name == "address-conflict" && facts_.now->taken - each.event.time < std::chrono::minutes(10))
                 last[each.event.message] = &each.event;
         for (const auto& [message, event] : last)
-            add(message, fmt::format("it answered an ARP request {} ago", short_span(facts_.now->taken - event->time)),
+            add(message, fmt::format("its ARP packet arrived {} ago", short_span(facts_.now->taken - event->time)),
                 "sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2  # on that host, if it is a "
                 "real "
                 "server");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/director/status/event_of.hpp"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 
@@ -61,9 +61,10 @@ Event router_waiting(const vrrp::Event& event, const model::VirtualRouter* route
 
 Event event_of(const engine::ServerChanged& change) {
     const auto address = to_string(change.server);
-    auto out =
-        make(ev::server_state, change.to == engine::ServerState::down ? Level::warning : Level::notice, Subject::server,
-             change.service + " " + address, fmt::format("{} is {}", address, engine::to_string(change.to)));
+    auto out = make(ev::server_state, change.to == engine::ServerState::down ? Level::warning : Level::notice,
+                    Subject::server, change.service + " " + address,
+                    fmt::format("{} is {}{}", address, change.to == engine::ServerState::maintenance ? "in " : "",
+                                engine::to_string(change.to)));
     out.from = engine::to_string(change.from);
     out.to = engine::to_string(change.to);
     out.reason = change.reason;
@@ -173,6 +174,24 @@ Event router_command_event(const std::string& router, const std::string& action)
     auto out =
         make(ev::override_changed, Level::notice, Subject::router, router, fmt::format("{}: {}", router, action));
     out.details = {{"router", router}, {"override", action}};
+    return out;
+}
+
+Event conflict_event(const std::string& router, const std::string& interface, const IpAddress& address,
+                     const vrrp::Mac& mac) {
+    const auto rival = fmt::format("{:02x}", fmt::join(mac, ":"));
+    auto out = make(
+        ev::address_conflict, Level::warning, Subject::router, router,
+        fmt::format("another host with MAC address {} also has the virtual address {}", rival, to_string(address)));
+    out.details = {{"router", router}, {"address", to_string(address)}, {"interface", interface}, {"mac", rival}};
+    return out;
+}
+
+Event conflict_end_event(const std::string& router, const IpAddress& address) {
+    auto out = make(ev::address_conflict, Level::notice, Subject::router, router,
+                    fmt::format("the other host no longer has the virtual address {}", to_string(address)));
+    out.to = "settled";
+    out.details = {{"router", router}, {"address", to_string(address)}};
     return out;
 }
 

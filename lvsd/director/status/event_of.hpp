@@ -29,6 +29,9 @@ namespace lvs::director {
 [[nodiscard]] events::Event event_of(const vrrp::Event& event, const model::VirtualRouter* router = nullptr);
 
 [[nodiscard]] events::Event router_command_event(const std::string& router, const std::string& action);
+[[nodiscard]] events::Event conflict_event(const std::string& router, const std::string& interface,
+                                           const IpAddress& address, const vrrp::Mac& mac);
+[[nodiscard]] events::Event conflict_end_event(const std::string& router, const IpAddress& address);
 [[nodiscard]] events::Event event_of(const ipvs::Applied& applied);
 // Names the server whose checks use an IPVS entry, as Engine::via() does. Null: the entry is an ordinary service.
 using ViaLabel = std::function<const std::string*(const ipvs::ServiceKey&)>;

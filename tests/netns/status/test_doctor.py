@@ -145,7 +145,7 @@ def test_what_a_router_waits_for(pair):
 def test_another_host_with_the_address(cluster, pair):
     first, _ = pair
     cluster["c1"].run(["ip", "address", "add", f"{VIP}/32", "dev", "eth0"])
-    find(first, f"also has the virtual address {VIP}", "answered an ARP request")
+    find(first, f"also has the virtual address {VIP}", "its ARP packet arrived")
 
 
 def test_services(cluster, pair):

@@ -125,6 +125,27 @@ def test_clients_return_when_the_other_host_gives_the_address_up(cluster, virtua
     assert "also has the virtual" not in d1.run(["lvsctl", "--socket", first.socket, "--json", "doctor"], check=False).stdout
 
 
+def test_a_host_that_claims_the_address_but_ignores_probes_stays_a_finding(cluster):
+    """A real server does that if it has arp_ignore without arp_announce."""
+    d1, server, client = cluster["d1"], cluster["d2"], cluster["c1"]
+    first = Director(d1, config(150, extra='garp_repeat = []\ngarp_refresh = "0s"')).start()
+    wait_for(lambda: holds(d1), 20, "master")
+    client.run(["ping", "-c1", VIP])
+    right = neighbour(client)
+    server.run(["sysctl", "-w", "net.ipv4.conf.all.arp_ignore=1"])
+    server.run(["ip", "addr", "add", f"{VIP}/32", "dev", "lo"])
+
+    def claim() -> bool:
+        server.run(["arping", "-U", "-c1", "-I", "eth0", VIP])
+        return "also has the virtual address" in first.log()
+
+    for _ in range(2):
+        wait_for(claim, 30, "lvsd reports the conflict")
+        wait_for(lambda: neighbour(client) == right, 20, "the client has the master's MAC address again")
+    assert first.log().count("address-conflict") == 1
+    assert "also has the virtual" in d1.run(["lvsctl", "--socket", first.socket, "--json", "doctor"], check=False).stdout
+
+
 def test_a_missing_interface_of_one_address_leaves_the_others(cluster):
     d1 = cluster["d1"]
     text = config(150, extra='excluded_addresses = ["198.51.100.1/24 dev late0"]')

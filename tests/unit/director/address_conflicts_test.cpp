@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/address_conflicts.hpp"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace lvs::director {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::ElementsAre;
+using testing::IsEmpty;
+
+class AddressConflictsTest : public testing::Test {
+protected:
+    AddressConflictsTest() {
+        model::Config config;
+        auto& router = config.routers.emplace_back();
+        router.name = "web";
+        router.vrid = 51;
+        router.addresses.emplace_back().address = claim.address;
+        conflicts.configure(config);
+        conflicts.set_masters(now, {"web"});
+    }
+
+    // Returns "warning", "garp" and "settled" in their order.
+    std::vector<std::string> run_for(Duration span) {
+        std::vector<std::string> out;
+        const auto end = now + span;
+        for (; now < end; now = std::min(end, conflicts.deadline())) {
+            const auto effects = conflicts.step(now);
+            out.insert(out.end(), effects.garps.size(), "garp");
+            for (const auto& event : effects.events)
+                out.push_back(event.to.empty() ? "warning" : event.to);
+            if (rival_replies && !effects.probes.empty()) conflicts.on_claim(now, {claim.address, claim.mac, true});
+        }
+        return out;
+    }
+
+    vrrp::Claim claim{IpAddress::from_bytes(std::array<std::uint8_t, 4>{192, 0, 2, 10}), {2, 0, 0, 0, 0, 7}};
+    bool rival_replies = false;
+    Time now = Time{} + 1h;
+    AddressConflicts conflicts;
+};
+
+TEST_F(AddressConflictsTest, AHostThatRepliesIsReportedEveryTenMinutesUntilItStops) {
+    rival_replies = true;
+    EXPECT_THAT(run_for(15min), ElementsAre("warning", "warning"));
+    rival_replies = false;
+    EXPECT_THAT(run_for(3s), ElementsAre("garp", "settled"));
+    rival_replies = true;
+    EXPECT_THAT(run_for(6s), ElementsAre("warning"));
+}
+
+TEST_F(AddressConflictsTest, AHostThatNeverRepliedIsNotCalledSettled) {
+    EXPECT_THAT(run_for(1min), IsEmpty());
+    conflicts.on_claim(now, claim);
+    EXPECT_THAT(run_for(1min), ElementsAre("warning", "garp"));
+    conflicts.on_claim(now, claim);
+    EXPECT_THAT(run_for(1min), ElementsAre("garp"));
+}
+
+TEST_F(AddressConflictsTest, AFailoverIsNoConflict) {
+    conflicts.on_claim(now, claim);
+    EXPECT_THAT(run_for(1min), IsEmpty()) << "the last master";
+    conflicts.on_claim(now, {claim.address, vrrp::virtual_mac(Family::ipv4, 51)});
+    EXPECT_THAT(run_for(1min), IsEmpty()) << "the virtual MAC address";
+    conflicts.on_claim(now, claim);
+    EXPECT_THAT(run_for(100ms), IsEmpty());
+    conflicts.set_masters(now, {});
+    EXPECT_THAT(run_for(1min), IsEmpty()) << "the next master";
+}
+
+TEST_F(AddressConflictsTest, ForgedMacAddressesCannotFloodTheLog) {
+    EXPECT_THAT(run_for(1min), IsEmpty());
+    for (int i = 0; i < 5000; ++i) {
+        claim.mac = {2, 0, 0, 0, static_cast<std::uint8_t>(i >> 8), static_cast<std::uint8_t>(i)};
+        conflicts.on_claim(now, claim);
+    }
+    EXPECT_EQ(run_for(1s).size(), 1024U);
+}
+
+}  // namespace
+}  // namespace lvs::director
