@@ -21,6 +21,11 @@ class Result:
     seconds: float
     text: str = ""  # why it was skipped, or what it said when it failed
 
+    def excerpt(self) -> str:
+        """The end of the error, and then the end of the logs that follow it."""
+        error, mark, logs = self.text.partition("\n--- ")
+        return f"{tail(error, 15)}\n{tail(mark + logs, 25)}" if logs else tail(error)
+
 
 class Tally:
     """Prints each result and keeps the count."""
@@ -45,7 +50,7 @@ class Tally:
         if result.outcome == "failed":
             log = LOGS / (re.sub(r"[^\w.\[\]-]+", "_", result.id)[:150] + ".log")
             log.write_text(result.text + "\n")
-            print(tail(result.text) + f"\n    (all of it: {log})", flush=True)
+            print(result.excerpt() + f"\n    (all of it: {log})", flush=True)
 
     def told(self, suite: str) -> int:
         """How many results there are of the suite; others may come at the same time."""
@@ -72,7 +77,7 @@ class Tally:
         for result in failed:
             print(f"FAILED  {result.id}")
             if len(failed) <= EXPLAINED:
-                print(tail(result.text))
+                print(result.excerpt())
         if not self.results:
             print("no test matches")
         skipped = f", {self.count('skipped')} skipped" if self.count("skipped") else ""
