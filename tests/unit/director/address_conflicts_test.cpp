@@ -17,7 +17,6 @@ protected:
         model::Config config;
         auto& router = config.routers.emplace_back();
         router.name = "web";
-        router.vrid = 51;
         router.addresses.emplace_back().address = claim.address;
         conflicts.configure(config);
         conflicts.set_masters(now, {"web"});
@@ -63,7 +62,7 @@ TEST_F(AddressConflictsTest, AHostThatNeverRepliedIsNotCalledSettled) {
 TEST_F(AddressConflictsTest, AFailoverIsNoConflict) {
     conflicts.on_claim(now, claim);
     EXPECT_THAT(run_for(1min), IsEmpty()) << "the last master";
-    conflicts.on_claim(now, {claim.address, vrrp::virtual_mac(Family::ipv4, 51)});
+    conflicts.on_claim(now, {claim.address, vrrp::virtual_mac(Family::ipv4, model::VirtualRouter().vrid)});
     EXPECT_THAT(run_for(1min), IsEmpty()) << "the virtual MAC address";
     conflicts.on_claim(now, claim);
     EXPECT_THAT(run_for(100ms), IsEmpty());
