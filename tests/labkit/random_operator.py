@@ -224,11 +224,14 @@ class Operator:
         self.servers.toggle(number)
         self.excuse(lambda slot, server: server == number and slot[2] == MARKED)  # it could have UDP flows, so it is removed
 
+    def command(self, action: str, slot, number: int) -> None:
+        """The directors share a key, so one of them tells the others."""
+        self.units[len(self.steps) % len(self.units)].lvsctl(f"{action} '{self.services[slot].name}/{self.server_of(slot, number)}'")
+
     def enable(self, slot, *numbers: int) -> None:
         for number in numbers:
             self.services[slot].taken_out.remove(number)
-            for unit in self.units:
-                unit.lvsctl(f"enable '{self.services[slot].name}/{self.server_of(slot, number)}'")
+            self.command("enable", slot, number)
 
     def override(self) -> None:
         slot, service = self.random.choice(list(self.services.items()))
@@ -239,8 +242,7 @@ class Operator:
             return self.enable(slot, number)
         service.taken_out.add(number)
         self.excuse(lambda *key: action == "disable" and key == (slot, number))
-        for unit in self.units:
-            unit.lvsctl(f"{action} '{service.name}/{self.server_of(slot, number)}'")
+        self.command(action, slot, number)
 
     def restart(self) -> None:
         unit = self.random.choice(self.units)
