@@ -77,8 +77,9 @@ def test_the_fast_path_while_its_surroundings_change():
 
 
 @pytest.mark.limit(600)
-def test_tunnels_over_the_other_family():
-    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).parents[1] / "failures/test_retry.py", "-k", "a_tunnel_over")
+def test_retries_and_tunnels_over_the_other_family():
+    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).parents[1] / "failures/test_retry.py", "-k",
+        "a_tunnel_over or if_no_other_is_left or port_of_a_closed_one")
     assert not kernel_complaints()
 
 
