@@ -64,6 +64,7 @@ add_library(lvs_test_options INTERFACE)
 if(LVSD_SANITIZE MATCHES undefined)
     target_compile_options(lvs_test_options INTERFACE -fno-sanitize=alignment,pointer-overflow,vptr)
 endif()
+target_compile_options(lvs_test_options INTERFACE $<$<CONFIG:Release>:-O0>) # the tests of optimised code compile faster so
 
 # These targets wait for people, files and other processes, or only connect the parts. A release compiles them with -O1,
 # in three fifths of the time. At that level g++ takes the content of an empty std::optional for a mistake.

@@ -28,10 +28,10 @@ LINKS = {"usr/bin/awk": "mawk", "etc/passwd": "../usr/share/base-passwd/passwd.m
          "etc/group": "../usr/share/base-passwd/group.master",
          **{f"usr/sbin/ip{six}tables{verb}": "xtables-nft-multi" for six in ("", "6") for verb in ("", "-save", "-restore")}}
 
-# The build is not optimised, to save time. It runs lvsd for the manual and the unit tests for their names: qemu-user does that.
+# The build runs lvsd for the manual and the unit tests for their names: qemu-user does that.
 BUILD_SCRIPT = f"""root=$1; shift
 export PKG_CONFIG_SYSROOT_DIR="$root" PKG_CONFIG_LIBDIR="$root/usr/lib/{TRIPLET}/pkgconfig:$root/usr/share/pkgconfig"
-cmake --preset release -B build/{NAME} -DCMAKE_BUILD_TYPE=None -DLVSD_TESTS=ON -DCMAKE_SYSROOT="$root" \\
+cmake --preset release -B build/{NAME} -DLVSD_TESTS=ON -DCMAKE_SYSROOT="$root" \\
     -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch64 -DCMAKE_FIND_ROOT_PATH_MODE_PROGRAM=NEVER \\
     -DCMAKE_C_COMPILER={TRIPLET}-gcc -DCMAKE_CXX_COMPILER={TRIPLET}-g++ -DCMAKE_CROSSCOMPILING_EMULATOR="qemu-aarch64;-L;$root"
 cmake --build build/{NAME} -j "$(nproc)" --target "$@"

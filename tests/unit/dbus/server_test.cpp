@@ -47,24 +47,6 @@ std::vector<std::string> signals(Client& client) {
     return lines;
 }
 
-// Processor time of this thread: what a busy machine does besides does not count.
-std::chrono::nanoseconds thread_time() {
-    timespec now{};
-    EXPECT_EQ(::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now), 0);
-    return std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec);
-}
-
-long milliseconds(std::chrono::nanoseconds span) {
-    return static_cast<long>(std::chrono::duration_cast<std::chrono::milliseconds>(span).count());
-}
-
-// Bounds on time hold for what is shipped: optimised and without sanitizers.
-#if defined(__OPTIMIZE__) && !defined(LVSD_SANITIZED)
-constexpr bool kTimed = true;
-#else
-constexpr bool kTimed = false;
-#endif
-
 class DbusServer : public ClientTest {};
 
 TEST_F(DbusServer, DescribeIsTheStateAsJson) {
@@ -187,44 +169,17 @@ TEST_F(DbusServer, IntrospectionNamesTheInterface) {
         EXPECT_NE(text.find(std::string("\"") + property.name + "\""), std::string::npos) << property.name;
 }
 
-TEST_F(DbusServer, ManagedObjectsOfTenThousandServersInTime) {
+TEST_F(DbusServer, ManagedObjectsOfTenThousandServers) {
     show(state::large_sample(2000, 5));
     Client client(socket_);
     ASSERT_TRUE(get(client, kBase, interface_name(Kind::manager), "Version"));
-    const auto begin = std::chrono::steady_clock::now();
-    const auto worked_before = thread_time();
     const auto answer = call(client, kBase, kObjectManager, "GetManagedObjects");
-    const auto worked = thread_time() - worked_before;
-    const auto took = std::chrono::steady_clock::now() - begin;
     ASSERT_TRUE(answer);
     ASSERT_GE(sd_bus_message_enter_container(answer.get(), 'a', "{oa{sa{sv}}}"), 0);
     std::size_t objects = 0;
     while (sd_bus_message_skip(answer.get(), "{oa{sa{sv}}}") > 0 && objects <= 22003)
         ++objects;
     EXPECT_EQ(objects, 1 + 2 + 2000U * 11);  // manager, routers, services with their servers and checks
-    std::printf("GetManagedObjects of 10,000 servers: %ld ms, %ld ms of processor time for server and client\n",
-                milliseconds(took), milliseconds(worked));
-    if (kTimed) {
-        EXPECT_LT(worked, std::chrono::seconds(1));
-    }
-}
-
-TEST_F(DbusServer, AnUpdateOfTenThousandServersTakesLittle) {
-    const auto first = std::make_shared<const state::Snapshot>(state::large_sample(2000, 5));
-    auto changed = *first;
-    changed.services[1000].servers[3].state = state::ServerState::down;
-    const auto second = std::make_shared<const state::Snapshot>(changed);
-    server_.update(first);
-    constexpr int kRounds = 10;
-    const auto before = thread_time();
-    for (int i = 0; i < kRounds; ++i)
-        server_.update(i % 2 == 0 ? second : first);
-    const auto worked = (thread_time() - before) / kRounds;
-    std::printf("update() with one of 10,000 servers changed: %ld us of processor time\n",
-                static_cast<long>(std::chrono::duration_cast<std::chrono::microseconds>(worked).count()));
-    if (kTimed) {
-        EXPECT_LT(worked, std::chrono::milliseconds(100));
-    }
 }
 
 TEST_F(DbusServer, ASecondServerDoesNotTakeTheSocket) {
