@@ -37,7 +37,7 @@ public:
     [[nodiscard]] bool is_new_rival(Time now, const vrrp::Claim& claim) const;
     void on_claim(Time now, const vrrp::Claim& claim);
     [[nodiscard]] Effects step(Time now);
-    [[nodiscard]] Time deadline() const;  // of the next step()
+    [[nodiscard]] Time deadline() const;  // when step() is due
 
 private:
     struct Address {
