@@ -9,7 +9,7 @@ lvs_library(lvs_director certificates.cpp commands.cpp derive.cpp director.cpp f
 target_link_libraries(lvs_director PUBLIC lvs_acme lvs_config lvs_engine lvs_state lvs_metrics lvs_peers lvs_checkers lvs_proxy
     lvs_cluster lvs_vrrp lvs_runner lvs_resolver lvs_announce lvs_preflight lvs_warden lvs_firewall PRIVATE Boost::json)
 lvs_library(lvs_director_io io/change_backlog.cpp io/checker_status.cpp io/config_loader.cpp io/main_loop.cpp
-    io/reconcile.cpp io/run.cpp io/status_publisher.cpp io/watchdog.cpp io/drivers/address_conflicts.cpp
+    io/reconcile.cpp io/run.cpp io/status_publisher.cpp io/watchdog.cpp io/drivers/conflict_detector.cpp
     tls/io/acme_client.cpp io/drivers/certificates.cpp io/drivers/checks.cpp io/drivers/checks_via_service.cpp
     io/drivers/config_file_watch.cpp io/drivers/conn_sync.cpp io/drivers/exports.cpp io/drivers/host.cpp
     io/drivers/kernel.cpp io/drivers/notifier.cpp io/drivers/peer_channel.cpp io/drivers/routers.cpp

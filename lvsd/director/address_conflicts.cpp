@@ -52,14 +52,15 @@ bool AddressConflicts::is_new_rival(Time now, const vrrp::Claim& claim) const {
     return contested(now, claim) && !rivals_.contains({claim.address, claim.mac});
 }
 
-void AddressConflicts::on_claim(Time now, const vrrp::Claim& claim) {
+bool AddressConflicts::on_claim(Time now, const vrrp::Claim& claim) {
     const auto* ours = contested(now, claim);
-    if (!ours) return;
+    if (!ours) return false;
     auto& conflict = conflicts_[ours->router];
     conflict = {.address = claim.address,
                 .has_replied = claim.is_reply || (conflict.has_replied && conflict.address == claim.address),
                 .next_probe = now + kRivalProbeInterval};
     if (rivals_.size() < kMostRivals) rivals_.try_emplace({claim.address, claim.mac}, Rival{now});
+    return true;
 }
 
 AddressConflicts::Effects AddressConflicts::step(Time now) {

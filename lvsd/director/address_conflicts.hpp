@@ -35,7 +35,7 @@ public:
     void set_masters(Time now, const std::set<std::string>& routers);  // the IPv4 masters
     // Whether on_claim() would take the sender for a new rival. The caller drops such a claim if this host has sent it.
     [[nodiscard]] bool is_new_rival(Time now, const vrrp::Claim& claim) const;
-    void on_claim(Time now, const vrrp::Claim& claim);
+    bool on_claim(Time now, const vrrp::Claim& claim);  // false: it was ignored, and deadline() is unchanged
     [[nodiscard]] Effects step(Time now);
     [[nodiscard]] Time deadline() const;  // when step() is due
 

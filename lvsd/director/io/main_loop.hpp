@@ -17,10 +17,10 @@
 #include "lvsd/director/director.hpp"
 #include "lvsd/director/io/change_backlog.hpp"
 #include "lvsd/director/io/config_loader.hpp"
-#include "lvsd/director/io/drivers/address_conflicts.hpp"
 #include "lvsd/director/io/drivers/certificates.hpp"
 #include "lvsd/director/io/drivers/checks.hpp"
 #include "lvsd/director/io/drivers/config_file_watch.hpp"
+#include "lvsd/director/io/drivers/conflict_detector.hpp"
 #include "lvsd/director/io/drivers/conn_sync.hpp"
 #include "lvsd/director/io/drivers/exports.hpp"
 #include "lvsd/director/io/drivers/host.hpp"
@@ -130,7 +130,7 @@ private:
     std::optional<KernelDriver> kernel_;  // the optional drivers exist together with the director
     std::optional<Checks> checks_;
     Routers routers_;
-    AddressConflictDetector conflicts_;
+    ConflictDetector conflicts_;
     SessionResetter sessions_;
     ExportDriver exports_;
     Warden warden_;

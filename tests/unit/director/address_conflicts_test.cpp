@@ -60,11 +60,11 @@ TEST_F(AddressConflictsTest, AHostThatNeverRepliedIsNotCalledSettled) {
 }
 
 TEST_F(AddressConflictsTest, AFailoverIsNoConflict) {
-    conflicts.on_claim(now, claim);
+    EXPECT_FALSE(conflicts.on_claim(now, claim));
     EXPECT_THAT(run_for(1min), IsEmpty()) << "the last master";
     conflicts.on_claim(now, {claim.address, vrrp::virtual_mac(Family::ipv4, model::VirtualRouter().vrid)});
     EXPECT_THAT(run_for(1min), IsEmpty()) << "the virtual MAC address";
-    conflicts.on_claim(now, claim);
+    EXPECT_TRUE(conflicts.on_claim(now, claim));
     EXPECT_THAT(run_for(100ms), IsEmpty());
     conflicts.set_masters(now, {});
     EXPECT_THAT(run_for(1min), IsEmpty()) << "the next master";

@@ -14,11 +14,11 @@
 
 namespace lvs::director {
 
-class AddressConflictDetector {
+class ConflictDetector {
 public:
     using Emit = std::function<void(events::Event)>;
     using GarpSender = std::function<void(const std::string& router)>;
-    AddressConflictDetector(asio::io_context& loop, Emit emit, GarpSender send_garp);
+    ConflictDetector(asio::io_context& loop, Emit emit, GarpSender send_garp);
 
     void configure(const model::Config& config) { conflicts_.configure(config); }
     void set_masters(const std::set<std::string>& routers);  // the IPv4 masters

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/director/io/drivers/address_conflicts.hpp"
+#include "lvsd/director/io/drivers/conflict_detector.hpp"
 
 #include <unistd.h>
 
@@ -12,10 +12,10 @@ constexpr std::size_t kClaimsAtOnce = 64;
 
 }  // namespace
 
-AddressConflictDetector::AddressConflictDetector(asio::io_context& loop, Emit emit, GarpSender send_garp)
+ConflictDetector::ConflictDetector(asio::io_context& loop, Emit emit, GarpSender send_garp)
     : emit_(std::move(emit)), send_garp_(std::move(send_garp)), readable_(loop), timer_(loop) {}
 
-void AddressConflictDetector::set_masters(const std::set<std::string>& routers) {
+void ConflictDetector::set_masters(const std::set<std::string>& routers) {
     conflicts_.set_masters(monotonic_now(), routers);
     if (routers.empty() || std::exchange(is_running_, true)) return;
     if (!socket_.open()) return;  // without CAP_NET_RAW there is no VRRP either, which is reported
@@ -24,27 +24,29 @@ void AddressConflictDetector::set_masters(const std::set<std::string>& routers) 
     step();
 }
 
-void AddressConflictDetector::stop() {
+void ConflictDetector::stop() {
     timer_.cancel();
     if (readable_.is_open()) readable_.close();
 }
 
-void AddressConflictDetector::listen() {
+void ConflictDetector::listen() {
     readable_.async_wait(asio::posix::stream_descriptor::wait_read, [this](error_code error) {
         if (error) return;
         const auto now = monotonic_now();
+        bool is_contested = false;
         for (std::size_t i = 0; i < kClaimsAtOnce; ++i) {
             const auto received = socket_.next();
             if (!received) break;
             const auto& claim = received->claim;
-            if (!conflicts_.is_new_rival(now, claim) || !vrrp::is_own_mac(claim.mac)) conflicts_.on_claim(now, claim);
+            if (conflicts_.is_new_rival(now, claim) && vrrp::is_own_mac(claim.mac)) continue;
+            if (conflicts_.on_claim(now, claim)) is_contested = true;
         }
         listen();
-        step();
+        if (is_contested) step();
     });
 }
 
-void AddressConflictDetector::step() {
+void ConflictDetector::step() {
     if (!readable_.is_open()) return;  // the handler was queued before stop()
     const auto now = monotonic_now();
     auto effects = conflicts_.step(now);
