@@ -22,6 +22,8 @@ PROXIES = ("lvsd", "HAProxy/12", "nginx/12", "HAProxy/13", "nginx/13")
 KERNEL_ROWS = {
     "established NAT/tcp4": "a packet of a TCP connection, NAT", "established NAT/udp4": "a UDP packet, NAT",
     "established DR/udp4": "a UDP packet, direct routing", "established TUN/udp4": "a UDP packet, tunnel",
+    "established NAT, 10000 clients/udp4": "a UDP packet, NAT, 10,000 busy clients",
+    "a packet in two seconds, default settings/udp4": "a UDP packet of a quiet flow, NAT",
     "new NAT/udp4": "the first packet of a flow, NAT",
 }
 BENCHMARKS = ("kernel", "layer7", "soak")
@@ -112,7 +114,8 @@ The workers of lvsd take new connections in turn, and a connection stays with it
 {_table(["workers", *PROXIES], per_second("workers: "))}
 ## IPVS
 
-The instructions for one packet in the director.
+The instructions for one packet in the director. Unless a row says otherwise, one client has 64 busy flows. That is the best case
+for the fast path of lvsd's module. Flows of many clients collide in its table, and a flow with less than a packet a second does not use it.
 
 {_table(["", "lvsd's module", "the kernel's", "ratio"],
         ([KERNEL_ROWS[name], row["ours"], row["stock"], _ratio(row["ours/stock"])] for name, row in kernel.items()))}
@@ -137,6 +140,9 @@ Two directors run under systemd with our module, in one emulated machine. Every 
 - All requests are GETs. A POST can also fail on [an idle connection to a server without power](layer7.md#limits).
 - The goal for memory allows a fifth more, because lvsd keeps its last 8,192 events. `tests/netns/daemon/test_memory.py` shows
   that 2,000 changes add less than 3 % after those.
+- The request without an excuse used direct routing, a second after a server lost power. Why the module did not retry it is unknown.
+- This run counted the descriptors too early: a former master keeps the connections of its last clients until they time out.
+  The soak now waits for that.
 
 {_table(["", "found", "goal"], ([name, row["found"], {True: "met", False: "**missed**", "-": ""}[row["met"]]] for name, row in soak.items()))}
 ## Repeat it
