@@ -315,6 +315,14 @@ END
                     self.result(f"established {method}/tcp{family}", self.segments(vip))
                 self.result(f"new {method}/udp4", self.fresh(1000))
 
+    def clients(self) -> None:
+        """The consecutive ports of one client hardly collide in the table of the fast path. These flows do."""
+        flows = 10_000 // self.scale
+        with self.director(many=False):
+            self.sh(f"ipvsadm -A -u {VIP}:80 -s rr; ipvsadm -a -u {VIP}:80 -r {SERVER}:80 -m", inside=True)
+            self.udp(10 * flows, VIP, CLIENT, flows, what="clients")  # the tables grow
+            self.result(f"established NAT, {flows} clients/udp4", self.udp(40 * flows, VIP, CLIENT, flows, what="clients"))
+
     def firewall(self) -> None:
         """Behind the firewall of the first guide, with lvsd and its default settings. Stock needs no lvsd."""
         with self.director(many=False), tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as daemons:
@@ -346,8 +354,10 @@ END
         for number, word in enumerate(("off", "on") if self.module == "ours" else ("off",)):
             with self.switched(number):
                 flows = 400 // self.scale
-                self.result(f"a packet in two seconds, fast path {word}/udp4",
-                            self.slope(lambda count: self.udp(count, VIP, CLIENT, flows, what="rare"), flows))
+                rare = self.slope(lambda count: self.udp(count, VIP, CLIENT, flows, what="rare"), flows)
+                self.result(f"a packet in two seconds, fast path {word}/udp4", rare)
+                if word == "on" or self.module == "stock":
+                    self.result("a packet in two seconds, default settings/udp4", rare)
             with self.switched(number):
                 self.steady(VIP)
                 self.result(f"other traffic, fast path {word}/udp4", self.steady(SERVER))
@@ -567,7 +577,7 @@ def main() -> int:
     Path("/sys/kernel/rcu_expedited").write_text("1\n")
     Path("/proc/sys/kernel/printk").write_text("1\n")
     parts = {"baseline": Bench.baseline, "established": Bench.established, "bystanders": Bench.bystanders, "retry": Bench.retry,
-             "firewall": Bench.firewall,
+             "clients": Bench.clients, "firewall": Bench.firewall,
              "machine": Bench.machine, "flood": Bench.flood, "siege": Bench.siege, "schedulers": Bench.schedulers,
              "netlink": lambda bench: bench.netlink(10_000 // options.scale), "totals": Bench.totals,
              "services": lambda bench: bench.services(options.services),

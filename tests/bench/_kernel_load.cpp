@@ -29,6 +29,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <ctime>
+#include <random>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -411,17 +412,21 @@ std::uint64_t blast(const char* device, const char* mac, const char* source, con
     return now() - begin;
 }
 
-// udp DEVICE MAC SOURCE TARGET FLOWS PACKETS requests|answers|rare: datagrams of so many ports to port 80, or back from
-// there. One round goes before what is measured. With "rare" each port waits two seconds before it sends again.
+// udp DEVICE MAC SOURCE TARGET FLOWS PACKETS requests|answers|rare|clients: datagrams of so many ports to port 80, or
+// back from there. One round goes before what is measured. With "rare" each port waits two seconds before it sends again.
+// With "clients" each flow has a random port and its own IPv4 address, from SOURCE on; they are the same in every run.
 std::uint64_t datagrams(const char* device, const char* mac, const char* source, const char* target, unsigned flows,
                         unsigned packets, std::string_view kind) {
     int descriptor = tap(device);
     const bool answers = kind == "answers";
+    const bool clients = kind == "clients";
+    std::minstd_rand random;
     std::vector<Segment> all;
     for (unsigned flow = 0; flow < flows; ++flow) {
-        auto port = static_cast<std::uint16_t>(1024 + flow);
-        all.push_back(answers ? segment(mac, source, target, 80, datagram, port)
-                              : segment(mac, source, target, port, datagram, 80));
+        auto port = static_cast<std::uint16_t>(1024 + (clients ? random() % 60'000 : flow));
+        const char* from = clients ? inet_ntoa({htonl(ntohl(inet_addr(source)) + flow)}) : source;
+        all.push_back(answers ? segment(mac, from, target, 80, datagram, port)
+                              : segment(mac, from, target, port, datagram, 80));
         send_segment(descriptor, all.back());
     }
     std::uint64_t waited = 0;
