@@ -138,6 +138,8 @@ def test_the_five_lines_work_and_nat_says_why_it_does_not(make_cluster):
     assert "fullnat" in lvsctl_of(director)[1]("doctor").stdout
 
     director.accept(five)
+    if not is_ours():  # earlier requests would fail, and raise the alert again
+        wait_for(lambda: "masquerade" in cluster["d1"].run(["nft", "list", "ruleset"]).stdout, 60, "nft has run", 1)
     wait_for(lambda: cluster["c1"].run(["curl", "-sm", "2", f"http://{VIP}/"]).stdout in ("s1\n", "s2\n"), 20, "a server answers")
     wait_for(lambda: not alerts(director), 20, "no alert")
     assert "connections will not survive a failover" in director.screen()
