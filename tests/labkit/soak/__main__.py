@@ -22,6 +22,8 @@ from .verdict import REFUSED_BY_DR, UNEXCUSED, excuse
 GENTLE_SHARE = 0.25  # In this last part no process is replaced, because a new one would hide the leaks of the old one.
 GROWTH = 1.2  # memory may grow so much: lvsd fills its ring of events, and allocators keep what they once needed
 MEMORY_OF = "KB of "  # these rows only explain the sum
+LINK_DESCRIPTORS = "descriptors of lvsd-link"
+MORE_LINKS = 3  # both directors may dial on both networks at once, so they have one to four connections
 
 
 def row(what: str, found, met="-") -> dict:
@@ -32,22 +34,37 @@ def resources(site: Site) -> dict[str, int]:
     """The sums of both directors."""
     pids = [Path(f"/proc/{pid}") for director in site.directors for pid in director.node.pids()]
     memory = memory_by_program(director.node for director in site.directors)
-    return {"processes": len(pids), "descriptors": sum(len(list((pid / "fd").iterdir())) for pid in pids),
+    descriptors = collections.Counter()
+    for pid in pids:
+        descriptors[f"descriptors of {(pid / 'comm').read_text().strip()}"] += len(list((pid / "fd").iterdir()))
+    return {"processes": len(pids), **dict(sorted(descriptors.items())),
             "memory in KB": memory.total(), **{MEMORY_OF + name: size for name, size in sorted(memory.items())}}
 
 
 def resources_at_rest(site: Site) -> dict[str, int]:
-    """The least values of a time in which the proxy has closed its idle connections to servers. Checks come and go."""
-    wait_for(lambda: not any(director.node.run(["ss", "-Htn", "state", "established", "dport", "80"]).stdout
-                             for director in site.directors), PATIENCE_S, "the directors have no connection to a server", 1)
+    """The least values of a time in which the proxies have closed their connections. Checks come and go.
+
+    A former master hears no more of its clients, so it keeps their connections until they time out.
+    """
+    wait_for(lambda: not any("lvsd-proxy" in director.node.run(["ss", "-Htnp"]).stdout for director in site.directors),
+             PATIENCE_S, "the proxies have no connection", 1)
     samples = [time.sleep(0.3) or resources(site) for _ in range(10)]
     return {name: min(sample[name] for sample in samples) for name in samples[0]}
+
+
+def is_as_before(name: str, before: int, after: int) -> bool | str:
+    if name.startswith(MEMORY_OF):
+        return "-"
+    if name == LINK_DESCRIPTORS:
+        return after <= before + 2 * MORE_LINKS
+    return after <= before * (GROWTH if "memory" in name else 1)
 
 
 def soak(site: Site, traffic: Traffic, events: Events, seconds: float) -> list[dict]:
     traffic.start()
     for event in (events.apply, events.apply, events.rollback, events.renewed_certificate):  # a rollback needs a history
         events.happen(event)
+    events.happen(events.pulled_cable, site.master())  # a director opens some sockets when it first becomes master
     traffic.stop()
     before = resources_at_rest(site)
     traffic.start()
@@ -60,8 +77,7 @@ def soak(site: Site, traffic: Traffic, events: Events, seconds: float) -> list[d
         say(f"        {share:.0%}, {traffic.answered.total():,} responses")
     events.end_faults()
     traffic.stop()
-    return [row(f"{name}, before and after", f"{before[name]:,} and {after:,}",
-                "-" if name.startswith(MEMORY_OF) else after <= before[name] * (GROWTH if "memory" in name else 1))
+    return [row(f"{name}, before and after", f"{before[name]:,} and {after:,}", is_as_before(name, before[name], after))
             for name, after in resources_at_rest(site).items()]
 
 

@@ -28,10 +28,10 @@ class Events:
         self.all = [*self.gentle, self.restart, self.upgrade, self.kill, self.power_cut]  # the last four replace processes
         self.failovers = 0
 
-    def happen(self, event) -> None:
+    def happen(self, event, director: Director | None = None) -> None:
         master = self.site.master()
         self.counts[event.__name__.replace("_", " ")] += 1
-        event(self.random.choice([master, *self.site.directors]))
+        event(director or self.random.choice([master, *self.site.directors]))
         time.sleep(PAUSE_S)
         self.site.wait_until_well()
         for loss in self.losses:
