@@ -318,8 +318,7 @@ END
     def clients(self) -> None:
         """The consecutive ports of one client hardly collide in the table of the fast path. These flows do."""
         flows = 10_000 // self.scale
-        with self.director(many=False):
-            self.sh(f"ipvsadm -A -u {VIP}:80 -s rr; ipvsadm -a -u {VIP}:80 -r {SERVER}:80 -m", inside=True)
+        with self.switched(fast_path=1):
             self.udp(10 * flows, VIP, CLIENT, flows, what="clients")  # the tables grow
             self.result(f"established NAT, {flows} clients/udp4", self.udp(40 * flows, VIP, CLIENT, flows, what="clients"))
 

@@ -141,7 +141,7 @@ Two directors run under systemd with our module, in one emulated machine. Every 
 - The goal for memory allows a fifth more, because lvsd keeps its last 8,192 events. `tests/netns/daemon/test_memory.py` shows
   that 2,000 changes add less than 3 % after those.
 - The request without an excuse used direct routing, a second after a server lost power. Why the module did not retry it is unknown.
-- The three descriptors are probably no leak. A former master keeps the connections of its last clients until they time out, and
+- The three extra descriptors are probably not a leak. A former master keeps the connections of its last clients until they time out, and
   this run did not wait for that. The soak now does, but has not run for an hour since.
 
 {_table(["", "found", "goal"], ([name, row["found"], {True: "met", False: "**missed**", "-": ""}[row["met"]]] for name, row in soak.items()))}
