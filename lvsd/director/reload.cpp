@@ -224,7 +224,8 @@ void Director::make_plan(Time now, Reload& reload, const Observed& observed, std
                             .interfaces = reload.candidate->interfaces,
                             .trials = std::move(trials),
                             .uncertified = tls_.files().names_without(certificates_after(reload)),
-                            .kinds = checkers::kinds()};
+                            .kinds = checkers::kinds(),
+                            .is_stock = host_.full_nat.is_stock()};
     auto addresses = names_.known();
     for (const auto& [key, answer] : reload.answers) {
         if (auto records = records_in(answer.value_or(runner::CommandEnd{}), key); !records.empty())

@@ -49,6 +49,20 @@ std::vector<ipvs::Command> plan_kernel(const Patch& patch, const ipvs::Table& ke
     return ipvs::diff(wanted, held, ours);
 }
 
+// The kernel's own module caches one route for all connections of a server. If an old connection fills that cache,
+// direct routing sends nothing to the server any more: findings/ipvs-edit-to-direct-routing.sh.
+void guard_direct_routing(Plan& plan, const ipvs::Table& kernel) {
+    for (const auto& command : plan.kernel) {
+        if (command.verb != ipvs::Verb::set_dest || command.dest_settings.forward != ipvs::Forward::dr ||
+            kernel.at(command.service).dests.at(command.dest).settings.forward == ipvs::Forward::dr)
+            continue;
+        return plan.unserved.push_back(
+            fmt::format("{} changes to direct routing, and with the kernel's own IPVS module an open connection can "
+                        "then block all new ones; first add the host routes of the guide dr.md",
+                        to_string(command.dest.address)));
+    }
+}
+
 char sign_of(ipvs::Verb verb) {
     switch (verb) {
         case ipvs::Verb::add_service:
@@ -155,6 +169,7 @@ Plan make_plan(Time now, const Engine& engine, const model::Config& next, const 
             for (const auto& host : host_patterns(route.match))
                 if (!service.certificates.empty() && !service.acme && std::ranges::binary_search(out.uncertified, host))
                     out.unserved.push_back(fmt::format("{} of {} would have no certificate", host, service.name));
+    if (facts.is_stock) guard_direct_routing(out, facts.kernel);
     out.guard = reason_to_force(before.global.max_removed_percent, out);
     return out;
 }

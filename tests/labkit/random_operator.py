@@ -14,6 +14,7 @@ A failure names its seed and its steps.
 
 import contextlib
 import dataclasses
+import itertools
 import json
 import random
 import re
@@ -128,6 +129,13 @@ class Operator:
         self.true_alerts = {"server-down", "service-down"}
         if not is_ours():  # the kernel's own module cannot authenticate its sync records
             self.true_alerts.add("sync-exposed")
+            self.add_host_routes()
+
+    def add_host_routes(self) -> None:
+        """etc/doc/dr.md asks for them before a change to direct routing with the kernel's own module."""
+        for unit, number, version in itertools.product(self.units, SERVERS, FAMILIES):
+            server = self.cluster[f"s{number}"].address(version)
+            unit.node.run(["ip", "route", "add", server, "via", server, "dev", "eth0", "onlink"])
 
     def run(self, count: int) -> None:
         steps = [self.edit] * 6 + [self.fail_server, self.override, self.override, self.restart, self.crash, self.move]
@@ -215,8 +223,14 @@ class Operator:
         how = self.random.choice(["reload", "reload", "restart", "crash"])
         self.note(f"{what} {slot} {number}, by {how}")
         self.write_files()
+        may_need_force = not is_ours() and what in ("add", "forward") and self.services[slot].forward == "dr"
         for unit in self.units:
-            self.crash(unit) if how == "crash" else unit.systemctl(how)
+            if how == "crash":
+                self.crash(unit)
+            elif how == "reload" and may_need_force:
+                unit.lvsctl("apply --local --force")
+            else:
+                unit.systemctl(how)
 
     def fail_server(self) -> None:
         number = self.random.choice([*SERVERS, *(set(SERVERS) - set(self.servers.health))])

@@ -64,6 +64,24 @@ TEST_F(PlanTest, AServiceGoesAndTheKernelIsNotAsItShouldBe) {
                             "- kernel: delete service TCP 192.0.2.11:80"));
 }
 
+TEST_F(PlanTest, AChangeToDirectRoutingNeedsForceWithTheStockModule) {
+    using enum model::Forward;
+    const auto config = [](model::Forward forward, int weight) {
+        auto site = web({server("10.0.0.1:80", weight)});
+        site.servers[0].forward = forward;
+        return config_of({site});
+    };
+    const auto guard = [&](model::Forward from, model::Forward to, bool is_stock) {
+        start(config(from, 1));
+        return make_plan(now, engine, config(to, 2), {.kernel = kernel, .owned = owned, .is_stock = is_stock}).guard;
+    };
+    EXPECT_THAT(guard(nat, dr, true), testing::StartsWith("10.0.0.1:80 changes to direct routing"));
+    EXPECT_THAT(guard(tun, dr, true), testing::StartsWith("10.0.0.1:80 changes to direct routing"));
+    EXPECT_EQ(guard(tun, dr, false), "");
+    EXPECT_EQ(guard(dr, dr, true), "");
+    EXPECT_EQ(guard(dr, tun, true), "");
+}
+
 TEST_F(PlanTest, RoutersAreComparedSettingBySetting) {
     model::Config before, after;
     model::VirtualRouter router;

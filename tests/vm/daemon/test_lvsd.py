@@ -5,6 +5,7 @@ import json
 import os
 import re
 import signal
+import socket
 import subprocess
 
 import pytest
@@ -111,6 +112,31 @@ def test_the_same_over_ipv6(cluster):
     wait_table(d1, up(cluster, "s1", "s2", version=6))
     director.wait_routers("master")
     assert answers(cluster["c1"], VIP6) == {"s1", "s2"}
+
+
+@pytest.mark.parametrize("version", [4, 6])
+def test_a_change_to_direct_routing_with_an_open_connection(cluster, version):
+    """With the kernel's own module it needs the steps of etc/doc/dr.md."""
+    d1, s1, vip = cluster["d1"], cluster["s1"], VIP if version == 4 else VIP6
+    subprocess.run(["modprobe", "-a", "ipip", "ip6_tunnel"], check=True)
+    s1.run(["sh", "-ec", f"ip link set tunl0 up; ip link set ip6tnl0 up; ip address add {VIP}/32 dev tunl0"])
+    s1.sysctl({"net.ipv4.conf.tunl0.rp_filter": 0})
+    direct = config(cluster, ["s1"], version).replace("fall = 2", "fall = 50")
+    director = Director(d1, direct.replace('"dr"', '"tun"')).start()
+    wait_table(d1, up(cluster, "s1", version=version))
+    director.wait_routers("master")
+    with cluster["c1"].in_namespace(lambda: socket.create_connection((vip, PORT), 20)) as old:
+        director.config.write_text(direct)
+        apply = ["lvsctl", "--socket", director.socket, "apply"]
+        if not ipvs_modules.is_ours():
+            assert "changes to direct routing" in d1.run(apply, check=False).stderr
+            d1.run(["ip", "route", "add", s1.address(version), "via", s1.address(version), "dev", "eth0", "onlink"])
+            apply.append("--force")
+        d1.run(apply)
+        wait_for(lambda: " -g " in d1.run(["ipvsadm", "-Sn"]).stdout, 20, "the server has direct routing")
+        old.sendall(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n")
+        assert old.recv(12) == b"HTTP/1.1 200"
+        assert answers(cluster["c1"], vip, 2) == {"s1"}
 
 
 @pytest.mark.parametrize("on_failure", ["weight0", "remove"])
