@@ -343,12 +343,12 @@ static void lvs_assure(struct lvs_conn *tmpl)
 }
 
 /* Does the packet that led to @state show that the server accepts connections?  A reset does not.
- * If replies bypass the director, the client's ACK shows that the server has answered. */
-static bool lvs_state_answers(u8 proto, u8 state, enum lvs_dir dir)
+ * If replies bypass the director, the ACK that ends the handshake shows that the server has answered. */
+static bool lvs_state_answers(u8 proto, u8 old, u8 state, enum lvs_dir dir)
 {
 	if (dir == LVS_DIR_OUT)
 		return proto != IPPROTO_TCP || state != LVS_TCP_CLOSE;
-	return proto == IPPROTO_TCP && state == LVS_TCP_ESTABLISHED;
+	return proto == IPPROTO_TCP && state == LVS_TCP_ESTABLISHED && old != state;
 }
 
 static noinline void lvs_conn_change(const struct lvs_ctx *x, struct lvs_conn *cp,
@@ -374,7 +374,7 @@ static noinline void lvs_conn_change(const struct lvs_ctx *x, struct lvs_conn *c
 	spin_unlock_bh(&cp->lock);
 	if (moved)
 		lvs_dest_counts(cp->dest, true, false);
-	if (cp->dest && lvs_state_answers(cp->proto, state, dir))
+	if (cp->dest && lvs_state_answers(cp->proto, old, state, dir))
 		lvs_dest_mark_alive(cp->dest);
 	if (cp->control && lvs_state_assures(cp->proto, state, dir))
 		lvs_assure(cp->control);

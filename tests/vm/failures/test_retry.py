@@ -416,6 +416,18 @@ def test_a_closed_port_ends_no_template_for_all_ports(world):
     assert (connect(field, 1002, 443), field.health()) == (first, {})
 
 
+def test_a_packet_of_an_old_client_is_no_answer_of_its_server(world):
+    """The packet gives its connection another timeout, as each first packet after a failover does."""
+    field = Field(world, scheduler="sh")
+    first = connect(field, 1001)
+    field.ipvsadm("--set 777 0 0")
+    assert [to for to, _ in field.ask(tcp(1000, 80, SYN))] == [first]
+    time.sleep(0.3)
+    assert [to for to, _ in field.ask(tcp(1001, 80, ACK, seq=1001, ack=6, data=b"data"))] == [first]
+    [(second, _)] = field.ask(tcp(1000, 80, SYN))
+    assert second != first
+
+
 def test_a_server_that_answers_others_gets_a_lost_syn_again(world):
     field = Field(world, scheduler="sh")
     [(first, _)] = field.ask(tcp(1000, 80, SYN))
