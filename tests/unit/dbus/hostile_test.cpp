@@ -6,6 +6,7 @@
 #include <sys/un.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <map>
 
 #include "lvsd/dbus/io/link.hpp"
@@ -44,6 +45,13 @@ bool note_weight(sd_bus_message* m, std::map<std::string, std::uint32_t>& newest
     EXPECT_GE(sd_bus_message_read(m, "{sv}", &name, "u", &weight), 0);
     newest[sd_bus_message_get_path(m)] = weight;
     return true;
+}
+
+// sd-bus asks for buffers that hold over 10,000 signals. An emulated machine is too slow to fill and drain them in time.
+void shrink_send_buffers() {
+    constexpr int kBytes = 16 * 1024;
+    for (const auto& descriptor : std::filesystem::directory_iterator("/proc/self/fd"))
+        ::setsockopt(std::stoi(descriptor.path().filename()), SOL_SOCKET, SO_SNDBUF, &kBytes, sizeof kBytes);
 }
 
 class DbusHostile : public ClientTest {
@@ -162,7 +170,8 @@ TEST_F(DbusHostile, ASlowSubscriberGetsTheNewestStateNotTheHistory) {
     show(snapshot);
     Client client(socket_);
     ASSERT_TRUE(call(client, kBase, interface_name(Kind::manager), "Subscribe"));
-    constexpr std::uint32_t kRounds = 40;  // on a busy machine they must end before Link::kStallMax
+    shrink_send_buffers();
+    constexpr std::uint32_t kRounds = 5;
     for (std::uint32_t round = 1; round <= kRounds; ++round) {  // the client does not read
         for (auto& service : snapshot.services)
             for (auto& server : service.servers)
@@ -171,6 +180,7 @@ TEST_F(DbusHostile, ASlowSubscriberGetsTheNewestStateNotTheHistory) {
         loop_.restart();
         loop_.poll();
     }
+    ASSERT_EQ(server_.client_count(), 1U) << "the rounds took longer than Link::kStallMax";
     std::map<std::string, std::uint32_t> newest;  // weight by path
     std::size_t signals = 0;
     const auto all_newest = [&] {
@@ -181,7 +191,7 @@ TEST_F(DbusHostile, ASlowSubscriberGetsTheNewestStateNotTheHistory) {
                std::ranges::all_of(newest, [](const auto& entry) { return entry.second == 100 + kRounds; });
     };
     EXPECT_TRUE(until(all_newest, [&client] { client.step(); }));
-    EXPECT_LT(signals, 25000U) << "changes were not merged";
+    EXPECT_LT(signals, 2000U) << "changes were not merged";
 }
 
 TEST_F(DbusHostile, NumberOfSubscribersIsBounded) {

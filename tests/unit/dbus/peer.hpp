@@ -28,7 +28,8 @@ using Message = std::unique_ptr<sd_bus_message, MessageUnref>;
 
 class ServerTest : public testing::Test {
 protected:
-    static constexpr std::chrono::seconds kDeadline{20};
+    // An emulated arm64 machine needs about 20 s for the largest answer.
+    static constexpr std::chrono::seconds kDeadline{60};
 
     void SetUp() override {
         char name[] = "/tmp/lvsd-unit-dbus-XXXXXX";
