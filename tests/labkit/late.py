@@ -121,7 +121,7 @@ class Site:
         """Returns the greeting, after the first bytes have come back unchanged."""
         session.sendall(first)
         answer = receive(session, 40 + len(first))
-        assert answer[40:] == first
+        assert answer[40:] == first, f"{len(answer)} bytes: {answer[:60]}\n{self.director.log()[-3000:]}"
         return greeting(answer, session.getsockname()[1])
 
     def ask(self, name: str, version: int = 4) -> list[str]:

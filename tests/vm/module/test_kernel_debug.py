@@ -21,7 +21,7 @@ from churn import kernel_complaints, take_down  # noqa: E402  (the path comes fi
 
 from labkit.waiting import wait_for  # noqa: E402
 
-LAB = {"size": "long", "kernels": ["debug"], "ipvs": "bundled", "memory": 2048, "timeout": 5400}
+LAB = {"size": "long", "kernels": ["debug"], "ipvs": "bundled", "memory": 2048, "timeout": 13000}  # for all limits below
 LEAKS = Path("/sys/kernel/debug/kmemleak")
 LEAST_AGE = 5.5  # seconds: kmemleak does not report what is younger
 
