@@ -349,3 +349,10 @@ class Operator:
             assert number in self.expected(slot), f"{slot} gives server {number}"
             if protocol == "udp" or self.connections.setdefault((slot, number), connection) is not connection:
                 connection.close()
+            elif self.is_active and not is_ours():
+                self.wait_for_sync(endpoint(*connection.getsockname()[:2]))
+
+    def wait_for_sync(self, client: str) -> None:
+        """The kernel's own module holds a record back for up to three seconds: findings/ipvs-sync-delay.sh."""
+        for unit in self.holders:
+            wait_for(lambda: f" {client} " in unit.node.run(["ipvsadm", "-Lnc"]).stdout, PATIENCE, f"{unit.name} has {client}", 0.5)
