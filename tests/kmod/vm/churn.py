@@ -168,7 +168,12 @@ def kernel_memory() -> int:
 
 
 def kernel_complaints() -> list[str]:
-    shown = subprocess.run(["dmesg"], stdout=subprocess.PIPE, text=True, check=True).stdout.splitlines()
+    """Without one false report of PROVE_RCU_LIST in Linux 6.1: nf_tables walks its sets under its own mutex."""
+    log = subprocess.run(["dmesg"], stdout=subprocess.PIPE, text=True, check=True).stdout
+    for report in re.findall(r"(?s)WARNING: suspicious RCU usage.*?</TASK>", log):
+        if "nft_set_lookup" in report and "commit_mutex" in report and "[ip_vs" not in report:
+            log = log.replace(report, "")
+    shown = log.splitlines()
     first = next((index for index, line in enumerate(shown) if COMPLAINT.search(line)), None)
     return [] if first is None else shown[max(0, first - 2):first + 40]
 
