@@ -168,7 +168,7 @@ def kernel_memory() -> int:
 
 
 def kernel_complaints() -> list[str]:
-    """Without one false report of PROVE_RCU_LIST in Linux 6.1: nf_tables walks its sets under its own mutex."""
+    """Ignores one false RCU report of Linux 6.1: nf_tables walks its sets under a mutex that PROVE_RCU_LIST does not know."""
     log = subprocess.run(["dmesg"], stdout=subprocess.PIPE, text=True, check=True).stdout
     for report in re.findall(r"(?s)WARNING: suspicious RCU usage.*?</TASK>", log):
         if "nft_set_lookup" in report and "commit_mutex" in report and "[ip_vs" not in report:
