@@ -107,7 +107,7 @@ void World::run(const std::vector<Action>& actions) {
     check_masters();
     check_no_failback();
     check_same_choices();
-    if (auto& host = hosts.front(); host.had_refusal) {  // a stop must not leave a refused service
+    if (auto& host = hosts.front(); host.had_refusal()) {  // a stop must not leave a refused service
         host.refused = server_address(1);
         change_table_behind(host, delays_);
         wait(12s);
@@ -229,7 +229,7 @@ void World::disturb(Kind kind, Host& host, Random& random) {
     if (kind == Kind::connection_fails) fail_connection(host, random);
     if (kind == Kind::kernel_refuses) {
         host.refused = host.refused ? std::nullopt : std::optional(server_address(number));
-        host.had_refusal = true;
+        if (host.refused) host.once_refused.insert(*host.refused);
     }
 }
 
@@ -244,7 +244,7 @@ void World::change_table_behind(Host& host, Random& random) {
     const auto interval = host.daemon->desired().config->global.reconcile_interval;
     at(now + interval + 1s, [this, &host, interval, start = host.starts, when = now] {
         if (!host.daemon || host.starts != start || host.foreign_change != when || host.had_no_module ||
-            host.had_refusal)
+            host.had_refusal())
             return;
         const auto& desired = host.daemon->desired();
         if (!desired.is_serving() || desired.config->global.reconcile_interval != interval) return;

@@ -43,7 +43,7 @@ void World::check_listed(Host& host, const ipvs::Command& command) {
     using enum ipvs::Verb;
     if (command.verb == add_dest) host.listed.erase({command.service, command.dest.address});
     if ((command.verb != delete_dest && command.verb != delete_service) || !host.daemon->desired().is_serving() ||
-        host.had_bad_disk || host.had_no_module || host.had_refusal || host.has_crashed)
+        host.had_bad_disk || host.had_no_module || host.had_refusal() || host.has_crashed)
         return;
     const auto* address = std::get_if<ipvs::AddressKey>(&command.service);
     if (address == nullptr || address->protocol != ipvs::Protocol::tcp) return;

@@ -232,7 +232,7 @@ void World::check_followed(Host& host, const ipvs::Table& desired) {
     if (host.had_no_module || (host.foreign_change && now - *host.foreign_change < 1min)) return;
     for (const auto& command : ipvs::diff(desired, host.table, {}))
         if (command.dest.address.address != host.refused &&
-            (!host.had_refusal || command.verb == ipvs::Verb::delete_dest))
+            (!host.once_refused.contains(command.dest.address.address) || command.verb == ipvs::Verb::delete_dest))
             fail(host, "the kernel still waits for: " + to_string(command));
 }
 
@@ -245,7 +245,7 @@ bool World::works(const model::RealServer& server, const Endpoint& address) cons
 // A server that drains has an entry for the master's connections.
 void World::check_catch_up(Host& host, const Connection& connection) {
     const auto [service, server] = find_server(*host.daemon->desired().config, connection.service, connection.server);
-    if (server == nullptr || host.had_no_module || host.had_refusal || host.had_bad_disk ||
+    if (server == nullptr || host.had_no_module || host.had_refusal() || host.had_bad_disk ||
         cuttable_.contains(connection.server.address) || host.shortest_drain[connection.service] == Duration{} ||
         host.removing.contains(connection.service))
         return;

@@ -44,7 +44,7 @@ std::vector<std::string> World::run_twin(const std::vector<Action>& actions, boo
     // If the warden wins an election, only the next lvsd can add the services of a master.
     if (std::ranges::count(config_.services, model::Active::master, &model::VirtualService::active) != 0) wait(4s);
     const auto is_idle = [](const Host& each) { return each.daemon && each.daemon->is_idle(); };
-    if (!std::ranges::all_of(hosts, is_idle) || !host.daemon->has_warden() || host.had_no_module || host.had_refusal)
+    if (!std::ranges::all_of(hosts, is_idle) || !host.daemon->has_warden() || host.had_no_module || host.had_refusal())
         return {};
     if (host.disk == Host::Disk::slow) return {};  // the old lvsd waits up to 3 s for its last write
     const auto expires = [](const auto& entry) {

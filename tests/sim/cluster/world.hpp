@@ -137,6 +137,8 @@ struct Host {
     ipvs::SyncDaemons sync_daemons;
     bool has_sysctl = false, lacks_module = false, has_our_module = false;
     std::optional<IpAddress> refused;  // it takes no entry for this server
+    std::set<IpAddress> once_refused;
+    [[nodiscard]] bool had_refusal() const { return !once_refused.empty(); }
     announce::Exports exports;
 
     // The requests in progress in lvsd-proxy, by service and server: the number of the start that has accepted them.
@@ -172,8 +174,7 @@ struct Host {
     std::set<std::pair<ipvs::ServiceKey, Endpoint>> listed;      // lvsd knows the sessions of these servers
     std::uint64_t last_serial = 0;
     std::optional<Time> foreign_change;  // the last one
-    bool had_bad_disk = false, had_no_module = false, had_refusal = false, may_have_lost_state = false,
-         has_crashed = false;
+    bool had_bad_disk = false, had_no_module = false, may_have_lost_state = false, has_crashed = false;
 };
 
 // lvsd: the director with fake drivers, as in lvsd/director/io/.
