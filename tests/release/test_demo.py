@@ -15,7 +15,7 @@ pytestmark = pytest.mark.limit(900)
 
 def demo(*options) -> subprocess.CompletedProcess:
     done = subprocess.run([LAB, "demo", *options], text=True, stdin=subprocess.DEVNULL, capture_output=True)
-    print(done.stdout[-6000:])  # for the report of a failure
+    print(done.stdout)  # for the report of a failure
     return done
 
 
