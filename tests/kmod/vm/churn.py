@@ -168,10 +168,10 @@ def kernel_memory() -> int:
 
 
 def kernel_complaints() -> list[str]:
-    """Ignores one false RCU report of Linux 6.1: nf_tables walks its sets under a mutex that PROVE_RCU_LIST does not know."""
+    """Ignores false RCU reports of Linux 6.1: nf_tables walks its lists under a mutex that PROVE_RCU_LIST does not know."""
     log = subprocess.run(["dmesg"], stdout=subprocess.PIPE, text=True, check=True).stdout
     for report in re.findall(r"(?s)WARNING: suspicious RCU usage.*?</TASK>", log):
-        if "nft_set_lookup" in report and "commit_mutex" in report and "[ip_vs" not in report:
+        if re.search(r"/(nf_tables|nft)_\w+\.c:\d+ RCU-list traversed", report) and "commit_mutex" in report and "[ip_vs" not in report:
             log = log.replace(report, "")
     shown = log.splitlines()
     first = next((index for index, line in enumerate(shown) if COMPLAINT.search(line)), None)

@@ -145,7 +145,7 @@ def test_systemd_brings_the_system_bus():
 def test_an_unknown_kernel_says_so():
     done = lab_run("true", options=["--kernel", "5.10"])
     assert done.returncode == 2
-    assert "invalid choice: '5.10' (choose from '6.1', '6.12', 'new', 'debug')" in done.stderr
+    assert "invalid choice: '5.10' (choose from '6.1', '6.12', 'new', 'debug', 'arm64')" in done.stderr
 
 
 def test_a_cache_that_cannot_be_written_says_so():
