@@ -140,9 +140,8 @@ Two directors run under systemd with our module, in one emulated machine. Every 
 - All requests are GETs. A POST can also fail on [an idle connection to a server without power](layer7.md#limits).
 - The goal for memory allows a fifth more, because lvsd keeps its last 8,192 events. `tests/netns/daemon/test_memory.py` shows
   that 2,000 changes add less than 3 % after those.
-- The request without an excuse used direct routing, a second after a server lost power. Why the module did not retry it is unknown.
-- The three extra descriptors are probably not a leak. A former master keeps the connections of its last clients until they time out, and
-  this run did not wait for that. The soak now does, but has not run for an hour since.
+- The request without an excuse reached a master that had just lost its cable to the servers, and got "No route to host".
+  The backup took over 1.6 s after the loss, with adverts once a second.
 
 {_table(["", "found", "goal"], ([name, row["found"], {True: "met", False: "**missed**", "-": ""}[row["met"]]] for name, row in soak.items()))}
 ## Repeat it

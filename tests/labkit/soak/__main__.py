@@ -74,6 +74,8 @@ def soak(site: Site, traffic: Traffic, events: Events, seconds: float) -> list[d
         for failure in traffic.failures[reported:]:
             say(f"{failure.failed:7.1f}   {excuse(failure, events.losses)}: {failure}")
             reported += 1
+            if excuse(failure, events.losses) == UNEXCUSED:
+                site.log_connections()
         say(f"        {share:.0%}, {traffic.answered.total():,} responses")
     events.end_faults()
     traffic.stop()

@@ -124,6 +124,11 @@ service_defaults = {{ scheduler = "{scheduler}", check = {{ kind = "http", port 
 {service("HTTPS")}, certificates = ["/etc/lvsd/site.pem"], routes = [{{ {servers(1, 80)} }}] }}
 """
 
+    def log_connections(self) -> None:
+        """Writes the open IPVS connections of each director to the journal."""
+        for director in self.directors:
+            director.node.run(["systemd-cat", "-t", director.node.name, "grep", "-E", "SYN|ESTABLISHED", "/proc/net/ip_vs_conn_sync"], check=False)
+
     def master(self) -> Director:
         holder, = (director for director in self.directors if director.has(self.vip))
         return holder

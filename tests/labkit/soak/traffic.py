@@ -44,7 +44,14 @@ class Http1:
     is_open = True
 
     def __init__(self, address, tls: ssl.SSLContext | None):
-        self.socket = socket.create_connection(address, PATIENCE_S)
+        self.socket = socket.socket()
+        self.socket.settimeout(PATIENCE_S)
+        try:
+            self.socket.connect(address)
+        except OSError as error:
+            with self.socket:
+                error.port = self.socket.getsockname()[1]
+            raise
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_hostname=HOST)
 
@@ -162,7 +169,7 @@ class Traffic:
                 connection.socket.close()
         except Exception as error:  # the library of HTTP/2 has errors of its own
             text = str(error) if type(error) in (BadResponse, OSError) else type(error).__name__
-            self.failures.append(Failure(kind, connected, sent, time.monotonic(), text, server))
+            self.failures.append(Failure(kind, connected, sent, time.monotonic(), text, server, getattr(error, "port", 0)))
 
     def _count(self, kind: str, is_new_session: bool, took_s: float, age_s: float) -> None:
         with self._lock:

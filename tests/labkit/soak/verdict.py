@@ -18,6 +18,7 @@ class Failure:
     failed: float
     error: str
     server: str = ""  # known only for a session
+    port: int = 0  # the client's; known only if it could not connect
 
 
 @dataclass
