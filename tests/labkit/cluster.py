@@ -167,6 +167,18 @@ class NodeHandle:
 
         self.in_namespace(write)
 
+    def accept_tunnels(self, *versions: int) -> None:
+        """Unpacks IP in IP of these versions, as a real server must. It loads modules, so it needs the lab's machine."""
+        if 4 in versions:
+            self.run(["sh", "-ec", "modprobe ipip; ip link set tunl0 up"])
+            self.sysctl({"net.ipv4.conf.tunl0.rp_filter": 0})
+        if 6 in versions:
+            self.run(["sh", "-ec", "modprobe ip6_tunnel; ip link set ip6tnl0 up"])
+
+    def add_host_route(self, server: str) -> None:
+        """etc/doc/dr.md asks for it before a change to direct routing with the kernel's own module."""
+        self.run(["ip", "route", "add", server, "via", server, "dev", "eth0", "onlink"])
+
     def addresses(self) -> set[str]:
         """All addresses in the node, without prefix length."""
         shown = self.run(["ip", "-o", "addr", "show"]).stdout

@@ -65,8 +65,7 @@ class Servers:
         self.cluster, self.selector, self.health, self.ends = cluster, selectors.EpollSelector(), {}, False
         for number in SERVERS:
             node = cluster[f"s{number}"]
-            node.run(["sh", "-ec", f"ip link set tunl0 up; ip link set ip6tnl0 up; ip address add {vips[4]}/32 dev tunl0"])
-            node.sysctl({"net.ipv4.conf.tunl0.rp_filter": 0})
+            node.accept_tunnels(*FAMILIES)
             for version, protocol, port in SLOTS:
                 kind = socket.SOCK_STREAM if protocol == "tcp" else socket.SOCK_DGRAM
                 each = node.in_namespace(lambda: socket.socket(FAMILIES[version], kind))
@@ -129,13 +128,8 @@ class Operator:
         self.true_alerts = {"server-down", "service-down"}
         if not is_ours():  # the kernel's own module cannot authenticate its sync records
             self.true_alerts.add("sync-exposed")
-            self.add_host_routes()
-
-    def add_host_routes(self) -> None:
-        """etc/doc/dr.md asks for them before a change to direct routing with the kernel's own module."""
-        for unit, number, version in itertools.product(self.units, SERVERS, FAMILIES):
-            server = self.cluster[f"s{number}"].address(version)
-            unit.node.run(["ip", "route", "add", server, "via", server, "dev", "eth0", "onlink"])
+            for unit, number, version in itertools.product(self.units, SERVERS, FAMILIES):
+                unit.node.add_host_route(self.cluster[f"s{number}"].address(version))
 
     def run(self, count: int) -> None:
         steps = [self.edit] * 6 + [self.fail_server, self.override, self.override, self.restart, self.crash, self.move]

@@ -106,7 +106,7 @@ def test_a_download_is_told_though_its_client_has_closed_its_side(make_cluster):
 def test_connections_through_tunnels_move(make_cluster, sync):
     cluster = make_cluster(active.network(directors=2, servers=2))
     for server in ("s1", "s2"):
-        cluster[server].run(["sh", "-ec", "modprobe ipip; ip link set tunl0 up; sysctl -q net.ipv4.conf.tunl0.rp_filter=0"])
+        cluster[server].accept_tunnels(4)
     with closing(active.Crowd(cluster)) as crowd:
         for name in ("d1", "d2"):
             active.wait_announced(active.start(cluster, name, [1, 2], check=False, sync=sync, forward="tun"))

@@ -118,9 +118,7 @@ def test_the_same_over_ipv6(cluster):
 def test_a_change_to_direct_routing_with_an_open_connection(cluster, version):
     """With the kernel's own module it needs the steps of etc/doc/dr.md."""
     d1, s1, vip = cluster["d1"], cluster["s1"], VIP if version == 4 else VIP6
-    subprocess.run(["modprobe", "-a", "ipip", "ip6_tunnel"], check=True)
-    s1.run(["sh", "-ec", f"ip link set tunl0 up; ip link set ip6tnl0 up; ip address add {VIP}/32 dev tunl0"])
-    s1.sysctl({"net.ipv4.conf.tunl0.rp_filter": 0})
+    s1.accept_tunnels(version)
     direct = config(cluster, ["s1"], version).replace("fall = 2", "fall = 50")
     director = Director(d1, direct.replace('"dr"', '"tun"')).start()
     wait_table(d1, up(cluster, "s1", version=version))
@@ -130,7 +128,7 @@ def test_a_change_to_direct_routing_with_an_open_connection(cluster, version):
         apply = ["lvsctl", "--socket", director.socket, "apply"]
         if not ipvs_modules.is_ours():
             assert "changes to direct routing" in d1.run(apply, check=False).stderr
-            d1.run(["ip", "route", "add", s1.address(version), "via", s1.address(version), "dev", "eth0", "onlink"])
+            d1.add_host_route(s1.address(version))
             apply.append("--force")
         d1.run(apply)
         wait_for(lambda: " -g " in d1.run(["ipvsadm", "-Sn"]).stdout, 20, "the server has direct routing")

@@ -10,7 +10,6 @@ import contextlib
 import itertools
 import re
 import socket
-import subprocess
 import time
 from dataclasses import dataclass, replace
 
@@ -65,10 +64,8 @@ def shell(node, text):
 
 
 def prepare(cluster):
-    subprocess.run(["modprobe", "-a", "ipip", "ip6_tunnel"], check=True)
     for name in FORWARD["tun"][1]:
-        shell(cluster[name], "ip link set tunl0 up; ip link set ip6tnl0 up")
-        cluster[name].sysctl({"net.ipv4.conf.tunl0.rp_filter": 0})
+        cluster[name].accept_tunnels(4, 6)
     rules = []
     for service in SERVICES:
         key, (method, servers) = f"-{service.protocol[0]} {service.end(service.vip)}", FORWARD[service.forward]

@@ -11,7 +11,6 @@ import json
 import os
 import socket
 import struct
-import subprocess
 import sys
 import time
 from pathlib import Path
@@ -611,7 +610,7 @@ def make(make_cluster, forward, scheduler, version):
         d1.run(["ipvsadm", "-A", kind, f"{at}:80", "-s", scheduler])
     for weight, server in enumerate(reversed(cluster.with_role(topology.SERVER)), 1):
         if forward == "tun":
-            end_tunnel(server, vip, version)
+            server.accept_tunnels(version)
         real = server.address(version) if version == 4 else f"[{server.address(version)}]"
         for kind in ("-t", "-u"):
             d1.run(["ipvsadm", "-a", kind, f"{at}:80", "-r", f"{real}:80", FORWARD[forward], "-w", str(weight)])
@@ -619,14 +618,6 @@ def make(make_cluster, forward, scheduler, version):
         ends = ["0.0.0.0:80", "[::]:80"] if forward == "nat" else [f"{at}:80"]
         server.web = server.serve("web", *ends)
     return cluster, f"{at}:80"
-
-
-def end_tunnel(server, vip, version):
-    device, module = ("tunl0", "ipip") if version == 4 else ("ip6tnl0", "ip6_tunnel")
-    subprocess.run(["modprobe", module], check=True)
-    server.run(["ip", "link", "set", device, "up"])
-    if version == 4:
-        server.sysctl({"net.ipv4.conf.tunl0.rp_filter": 0})
 
 
 class Datagrams:
