@@ -127,7 +127,7 @@ service_defaults = {{ scheduler = "{scheduler}", check = {{ kind = "http", port 
     def log_connections(self) -> None:
         """Writes the open IPVS connections of each director to the journal."""
         for director in self.directors:
-            director.node.run(["systemd-cat", "-t", director.node.name, "grep", "-E", "SYN|ESTABLISHED", "/proc/net/ip_vs_conn_sync"], check=False)
+            director.node.run(["systemd-cat", "-t", director.node.name, "grep", "-E", "SYN[_A]|ESTABLISHED", "/proc/net/ip_vs_conn_sync"], check=False)
 
     def master(self) -> Director:
         holder, = (director for director in self.directors if director.has(self.vip))

@@ -4,7 +4,6 @@
 Each case has two services on the same servers, one checked directly and one `via = "service"`: the first stays up.
 """
 
-import subprocess
 
 import pytest
 
@@ -21,11 +20,9 @@ def make(make_cluster, forward):
     cluster = make_cluster(topology.nat(directors=1, servers=2) if forward == "nat" else topology.dr(directors=1, servers=2))
     for server in cluster.with_role(topology.SERVER):
         if forward == "tun":
-            subprocess.run(["modprobe", "ipip"], check=True)
-            server.run(["ip", "link", "set", "tunl0", "up"])
+            server.accept_tunnels(4)
             server.run(["ip", "addr", "add", cluster.topology.vip + "/32", "dev", "tunl0"])
             server.run(["ip", "addr", "del", cluster.topology.vip + "/32", "dev", "lo"])
-            server.sysctl({"net.ipv4.conf.tunl0.rp_filter": 0})
         server.serve("web", *(f"{host}:{port}" for port in (PORT, DIRECT) for host in ("0.0.0.0", "[::]")))
     return cluster
 
