@@ -367,7 +367,7 @@ END
         """The mean over 64 seconds, in which a flow with a lease has 2 of 100 packets. The hook comes and goes meanwhile."""
         costs = []
         for _ in range(64):
-            self.udp(40 // self.scale, VIP, CLIENT, 1)
+            self.udp(max(1, 40 // self.scale), VIP, CLIENT, 1)
             costs.append(self.udp(2000 // self.scale, SERVER, CLIENT))
             time.sleep(0.9)
         return sum(costs) / len(costs)

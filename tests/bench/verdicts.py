@@ -47,7 +47,12 @@ def measure(services: int, folder: Path) -> int:
                 settled = settled or time.monotonic() + 20  # the start is over by then
                 is_round = time.monotonic() > settled
                 before = instructions(lvsd.pid)
-                asked.sendall(b"%d%%\n" % (50 + len(found) if is_round else 100))
+                try:
+                    asked.sendall(b"%d%%\n" % (50 + len(found) if is_round else 100))
+                except ConnectionResetError:
+                    if is_round:  # earlier, a check can time out while this process reads the log of the start
+                        raise
+                    print(f"{services} services: a check of the start has timed out", file=sys.stderr)
             if is_round:
                 next(line for line in lvsd.stderr if b"table written to the kernel" in line)
                 found.append(instructions(lvsd.pid) - before)

@@ -18,7 +18,8 @@ from .say import LabError, say
 
 # The daemon, its worker and lvsctl; the lab's own program: what runs in a machine.
 WHAT_RUNS = ("lvsd-all", "lab-load")
-# With these variables, all copies of the tree share their objects in ccache.
+# With these variables, copies of the tree share objects in ccache. Unity sources and precompiled headers contain the
+# tree's path, so what is built from them is not shared.
 SHARED_CACHE = {"CCACHE_BASEDIR": str(ROOT), "CCACHE_NOHASHDIR": "1"}
 
 

@@ -16,11 +16,11 @@ LAB = {"size": "long"}
 RECIPES = Path(__file__).with_name("recipes")
 STUB = '// SPDX-License-Identifier: GPL-2.0\n#define LVS_STUB "newest"\n#include "stub.h"\n'
 
-# Most of the copy's objects come from the compiler's cache.
-pytestmark = pytest.mark.limit(1500)
+# The new key changes model.hpp, so nearly everything is compiled again: about 20 minutes on one slow core.
+pytestmark = pytest.mark.limit(3000)
 
 
-def run(*command, cwd, timeout=1200) -> str:
+def run(*command, cwd, timeout=2700) -> str:
     environment = dict(os.environ, CCACHE_BASEDIR=str(cwd), CCACHE_NOHASHDIR="1")
     done = subprocess.run([str(word) for word in command], text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, timeout=timeout, cwd=cwd, env=environment)
@@ -52,9 +52,10 @@ class Contributor:
 
     def add_a_key(self) -> None:
         self.edit("lvsd/model/model.hpp", (r"^(struct Global \{\n)", r"\1    Duration nap = std::chrono::seconds(5);  // a rest\n"))
-        self.edit("lvsd/model/keys.cpp", (r"^(constexpr std::array kGlobal\{\n)",
-                                             r'\1    member<&Global::nap>({.key = "nap", .min = 0, .max = kHour, '
-                                             r'.doc = "How long lvsd rests.", .example = "\\"10s\\""}),\n'))
+        self.edit("lvsd/model/keys_global.cpp",
+                  (r"^(constexpr std::array kGlobal\{\n)",
+                   r'\1    member<&Global::nap>({.key = "nap", .min = 0, .max = kHour, '
+                   r'.doc = "How long lvsd rests.", .example = "\\"10s\\""}),\n'))
         self.edit("etc/lvsd.toml", (r"^(#max_removed_percent = )", r'#nap = "5s"                            # default\n\1'))
 
     def add_a_scheduler(self) -> None:

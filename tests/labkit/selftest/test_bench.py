@@ -13,7 +13,7 @@ from labkit.paths import ROOT, TESTS
 
 LAB = {"size": "long"}
 
-# Most of the copy's objects come from the compiler's cache.
+# The first test also builds the copy.
 pytestmark = pytest.mark.limit(3000)
 
 # The variables that make each benchmark short; a benchmark without an entry fails the last test here.

@@ -5,6 +5,6 @@ from pathlib import Path
 
 from labkit.loading import load
 
-LAB = {"size": "long", "systemd": True, "kernels": ["6.1"], "ipvs": "bundled", "memory": 2048, "timeout": 7200}
+LAB = {"size": "long", "systemd": True, "kernels": ["6.1"], "ipvs": "bundled", "memory": 2048, "timeout": 10800}
 
 test_random_steps = load(Path(__file__).with_name("test_random_operator.py")).test_random_steps

@@ -50,7 +50,7 @@ def test_sessions_outlive_their_director(make_cluster, forward, conntrack, way):
     cluster = make_cluster((topology.nat if forward == "nat" else topology.dr)(directors=2, servers=1))
     vip, server = cluster.topology.vip, cluster["s1"]
     if forward == "tun":
-        server.run(["sh", "-ec", f"modprobe ipip; ip link set tunl0 up; ip addr add {vip}/32 dev tunl0"])
+        server.accept_tunnels(4)
     for name in ("d1", "d2"):
         cluster[name].run(["sh", "-ec", f"""
             ipvsadm -A -t {vip}:80 -s rr; ipvsadm -a -t {vip}:80 -r {server.address()} {OPTION[forward]}
