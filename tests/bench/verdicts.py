@@ -50,9 +50,9 @@ def measure(services: int, folder: Path) -> int:
                 try:
                     asked.sendall(b"%d%%\n" % (50 + len(found) if is_round else 100))
                 except ConnectionResetError:
-                    if is_round:  # earlier, a check can time out while this process reads the log of the start
+                    if is_round:  # while lvsd starts, this process reads its log and may answer too late
                         raise
-                    print(f"{services} services: a check of the start has timed out", file=sys.stderr)
+                    print(f"{services} services: a check timed out while lvsd started", file=sys.stderr)
             if is_round:
                 next(line for line in lvsd.stderr if b"table written to the kernel" in line)
                 found.append(instructions(lvsd.pid) - before)

@@ -21,7 +21,7 @@ from churn import kernel_complaints, take_down  # noqa: E402  (the path comes fi
 
 from labkit.waiting import wait_for  # noqa: E402
 
-LAB = {"size": "long", "kernels": ["debug"], "ipvs": "bundled", "memory": 2048, "timeout": 13600}  # for all limits below
+LAB = {"size": "long", "kernels": ["debug"], "ipvs": "bundled", "memory": 2048, "timeout": 13000}  # for all limits below
 LEAKS = Path("/sys/kernel/debug/kmemleak")
 LEAST_AGE = 5.5  # seconds: kmemleak does not report what is younger
 
@@ -110,7 +110,7 @@ def test_attacks():
     assert not kernel_complaints()
 
 
-@pytest.mark.limit(1800)
+@pytest.mark.limit(1200)
 def test_late_binding():
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_late_binding.py"), "-k",
         "not (loss or different_options or outlive or without_a_gateway or cookies or stalled)")
