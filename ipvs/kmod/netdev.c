@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Drops cached routes and fast paths when their network device goes down or leaves the namespace. */
+/* Drops cached routes and fast paths when their network device goes down or leaves the namespace.  Notes lost addresses. */
+#include <linux/inetdevice.h>
 #include <linux/netdevice.h>
 #include <net/addrconf.h>
 
@@ -52,12 +53,42 @@ static struct notifier_block lvs_netdev_notifier = {
 	.priority = ADDRCONF_NOTIFY_PRIORITY + 5,
 };
 
+static int lvs_address_event(const struct net_device *dev, unsigned long event)
+{
+	if (event == NETDEV_DOWN)
+		WRITE_ONCE(lvs_netns(dev_net(dev))->has_lost_address, 1);
+	return NOTIFY_DONE;
+}
+
+static int lvs_inetaddr_event(struct notifier_block *nb, unsigned long event, void *ptr)
+{
+	return lvs_address_event(((struct in_ifaddr *)ptr)->ifa_dev->dev, event);
+}
+
+static int lvs_inet6addr_event(struct notifier_block *nb, unsigned long event, void *ptr)
+{
+	return lvs_address_event(((struct inet6_ifaddr *)ptr)->idev->dev, event);
+}
+
+/* After the kernel has removed the local route. */
+static struct notifier_block lvs_inetaddr_notifier = { .notifier_call = lvs_inetaddr_event, .priority = -1 };
+static struct notifier_block lvs_inet6addr_notifier = { .notifier_call = lvs_inet6addr_event };
+
 int lvs_netdev_init(void)
 {
-	return register_netdevice_notifier(&lvs_netdev_notifier);
+	int err = register_netdevice_notifier(&lvs_netdev_notifier);
+
+	if (err)
+		return err;
+	/* These fail only for a notifier that is registered already. */
+	register_inetaddr_notifier(&lvs_inetaddr_notifier);
+	register_inet6addr_notifier(&lvs_inet6addr_notifier);
+	return 0;
 }
 
 void lvs_netdev_exit(void)
 {
+	unregister_inet6addr_notifier(&lvs_inet6addr_notifier);
+	unregister_inetaddr_notifier(&lvs_inetaddr_notifier);
 	unregister_netdevice_notifier(&lvs_netdev_notifier);
 }

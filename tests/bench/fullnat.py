@@ -160,7 +160,7 @@ def measure_memory() -> list[dict]:
     def size(cache: str) -> int:
         return int(Path("/sys/kernel/slab", cache, "slab_size").read_text())
 
-    return [row(f"bytes of a connection, IPv{version}", "our NAT", size(f"ip_vs_conn{end}"), size(f"ip_vs_fullnat{end}"), "200 bytes")
+    return [row(f"bytes of a connection, IPv{version}", "our NAT", size(f"ip_vs_conn{end}"), size(f"ip_vs_fullnat{end}"), "216 bytes")
             for version, end in ((4, ""), (6, "6"))]
 
 

@@ -23,7 +23,7 @@ nl = load(TESTS / "kmod/vm/nl.py")
 
 TCP, UDP = socket.IPPROTO_TCP, socket.IPPROTO_UDP
 NEW_SERVICE, NEW_DEST, SET_DEST, GET_DEST, FLUSH = 1, 5, 6, 8, 17
-SOURCES, PROXY, NO_PORT = 32, 33, 34
+SOURCES, PROXY, NO_PORT, IDLE_TIMEOUT = 32, 33, 34, 35
 PERSISTENT, ONE_PACKET, LATE = 1, 4, 0x08000000
 VIP = {4: "10.77.0.100", 6: "2001:db8:77::100"}
 PLAIN, WITH_HEADER, CLOSED = 8000, 8001, 8002  # ports of the servers
@@ -54,10 +54,10 @@ def service_key(address: str, port: int, protocol: int = TCP, mark: int = 0) -> 
     return [(1, struct.pack("=H", nl.family(address))), *where]
 
 
-def server_nest(address: str, port: int, sources=(), proxy: int = 0, method: int = 0) -> list:
+def server_nest(address: str, port: int, sources=(), proxy: int = 0, method: int = 0, idle_timeout: int = 0) -> list:
     numbers = [(kind, struct.pack("=I", value)) for kind, value in ((3, method), (4, 1), (5, 0), (6, 0))]
     return [(1, packed(address)), (2, struct.pack("!H", port)), *numbers, *[(SOURCES, b"".join(map(packed, sources)))] * bool(sources),
-            *[(PROXY, struct.pack("=I", proxy))] * bool(proxy)]
+            *[(PROXY, struct.pack("=I", proxy))] * bool(proxy), *[(IDLE_TIMEOUT, struct.pack("=I", idle_timeout))] * bool(idle_timeout)]
 
 
 class Connection(NamedTuple):
@@ -84,14 +84,14 @@ class Table:
         self.ours.close()
 
     def add(self, address: str, port: int, servers, protocol: int = TCP, mark: int = 0, flags: int = 0, scheduler: str = "rr",
-            sources=None, proxy: int = 0) -> list:
+            sources=None, **server_settings) -> list:
         """Adds a service, and returns its key. `servers` are (address, port). The source is `address` unless `sources` names others."""
         key = service_key(address, port, protocol, mark)
         settings = [(6, scheduler.encode() + b"\0"), (7, struct.pack("=II", flags, 2**32 - 1)), (8, struct.pack("=I", 300)),
                     (9, struct.pack("=I", 128 if ":" in address else 2**32 - 1))]
         assert self.ipvs.ask(NEW_SERVICE, [(1, key + settings)])[0] == 0
         for server in servers:
-            assert self.set(key, server_nest(*server, [address] if sources is None else sources, proxy), NEW_DEST) == 0
+            assert self.set(key, server_nest(*server, [address] if sources is None else sources, **server_settings), NEW_DEST) == 0
         return key
 
     def set(self, key: list, nest: list, command: int = SET_DEST) -> int:
@@ -232,6 +232,44 @@ def header_of(session: socket.socket, version: int) -> str:
 
 def hold_addresses(node, verb: str = "add") -> None:
     node.run(["sh", "-ec", f"ip address {verb} {VIP[4]}/32 dev eth0; ip address {verb} {VIP[6]}/128 dev eth0 nodad preferred_lft 0"])
+
+
+@contextmanager
+def few_ports(count: int):
+    """The pools that the module makes meanwhile have so many ports."""
+    parameter = Path("/sys/module/ip_vs/parameters/source_ports")
+    usual = parameter.read_text()
+    parameter.write_text(str(count))
+    try:
+        yield
+    finally:
+        parameter.write_text(usual)
+
+
+@contextmanager
+def late_worker(node, server: tuple[str, int]):
+    """A worker of late binding that chooses this server for everybody."""
+    join, verdict_command, question_attribute, verdict_attribute = 14, 16, 56, 58
+    worker, done = node.in_namespace(lambda: nl.Generic("LVSD_IPVS")), threading.Event()
+
+    def serve() -> None:
+        while not done.is_set():
+            with suppress(OSError):
+                question = dict(nl.parse(next(nl.split(worker.socket.recv(65536)))[3][4:]))[question_attribute]
+                verdict = question[:48] + struct.pack("!16sHH", packed(server[0]), server[1], 0)
+                body = struct.pack("=BBH", verdict_command, 1, 0) + nl.attributes([(verdict_attribute, verdict)])
+                worker.socket.send(nl.message(worker.family, nl.REQUEST, 0, body))
+
+    assert worker.ask(join)[0] == 0
+    worker.socket.settimeout(0.2)
+    thread = threading.Thread(target=serve)
+    thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        thread.join()
+        worker.close()
 
 
 @contextmanager

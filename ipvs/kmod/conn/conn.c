@@ -12,6 +12,7 @@
  * it destroys the connection.  Nobody files a dead connection.
  */
 #include "conn/conn.h"
+#include "conn/linger.h"
 #include "conn/listing.h"
 #include "conn/nfct.h"
 #include "conn/slab.h"
@@ -20,6 +21,7 @@
 #include "sync/hooks.h"
 #include "table/dest.h"
 #include "table/health.h"
+#include "table/route.h"
 
 enum {
 	/* Flags that the first packet from the server clears. */
@@ -52,7 +54,7 @@ static void lvs_conn_unbind(struct lvs_conn *cp)
 static void lvs_conn_release(struct lvs_conn *cp)
 {
 	if (unlikely(cp->flags & LVS_CONN_FULLNAT) && lvs_fullnat(cp)->pool)
-		lvs_port_release(lvs_fullnat(cp)->pool, ntohs(cp->sport), false);
+		lvs_linger_begin(cp);
 	lvs_conn_count_kind(cp, -1);
 	lvs_conn_unbind(cp);
 	if (cp->control)
@@ -316,11 +318,32 @@ void lvs_conn_set_header_due(struct lvs_conn *cp, bool is_due)
 	spin_unlock_bh(&cp->lock);
 }
 
-void lvs_conn_clear_ack_due(struct lvs_conn *cp)
+void lvs_conn_shut_gate(struct lvs_conn *cp, u32 seq, u8 state)
 {
 	spin_lock_bh(&cp->lock);
-	WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_ACK_DUE);
+	*lvs_conn_gate(cp) = lvs_gate_of_record(seq, state);
+	WRITE_ONCE(cp->flags, cp->flags | LVS_CONN_GATED);
 	spin_unlock_bh(&cp->lock);
+}
+
+void lvs_conn_shut_gates(struct lvs_netns *ns)
+{
+	struct lvs_htable_cursor at = {};
+	struct lvs_conn *cp;
+
+	rcu_read_lock();
+	while ((cp = lvs_conn_walk(ns, &at)))
+		if (READ_ONCE(cp->flags) & LVS_CONN_FULLNAT && cp->proto == IPPROTO_TCP &&
+		    !lvs_addr_is_local(ns->net, cp->af, lvs_conn_source(cp)))
+			lvs_conn_shut_gate(cp, READ_ONCE(lvs_conn_gate(cp)->seq), READ_ONCE(cp->state));
+	rcu_read_unlock();
+}
+
+noinline void lvs_conn_move_gate(struct lvs_conn *cp, u32 ack)
+{
+	WRITE_ONCE(lvs_conn_gate(cp)->seq, ack);
+	if (lvs_sync_is_master(cp->ns))
+		lvs_sync_gate_moved(cp);
 }
 
 static bool lvs_state_assures(u8 proto, u8 state, enum lvs_dir dir)
@@ -366,10 +389,9 @@ static noinline void lvs_conn_change(const struct lvs_ctx *x, struct lvs_conn *c
 			WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_UNTIL_REPLY);
 		old = cp->state;
 		state = lvs_next_state(x, cp, dir, old);
-		if (unlikely(cp->flags & LVS_CONN_ACK_DUE) && state == LVS_TCP_ESTABLISHED)
+		if (unlikely(cp->flags & LVS_CONN_GATED) && state == LVS_TCP_ESTABLISHED)
 			state = old;
-		moved = lvs_conn_set_state(cp, state,
-					   READ_ONCE(x->ns->timeout[lvs_proto_row(cp->proto)][state]), (u32)jiffies);
+		moved = lvs_conn_set_state(cp, state, lvs_state_timeout(x->ns, cp->dest, cp->proto, state), (u32)jiffies);
 	}
 	spin_unlock_bh(&cp->lock);
 	if (moved)
@@ -389,7 +411,7 @@ void lvs_conn_apply_state(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastus
 
 	spin_lock_bh(&cp->lock);
 	if (!(cp->flags & LVS_CONN_DEAD)) {
-		WRITE_ONCE(cp->flags, cp->flags & ~(LVS_CONN_UNANSWERED | LVS_CONN_ACK_DUE));
+		WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_UNANSWERED);
 		moved = lvs_conn_set_state(cp, state, timeout, lastuse);
 	}
 	spin_unlock_bh(&cp->lock);
@@ -401,10 +423,8 @@ void lvs_conn_apply_state(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastus
 static noinline void lvs_conn_mark_in_use(struct lvs_conn *cp)
 {
 	spin_lock_bh(&cp->lock);
-	if (!(cp->flags & LVS_CONN_DEAD)) {
+	if (!(cp->flags & LVS_CONN_DEAD))
 		lvs_conn_update_expiry(cp);
-		lvs_conn_update_port(cp);
-	}
 	spin_unlock_bh(&cp->lock);
 }
 
@@ -433,7 +453,7 @@ static noinline void lvs_conn_lasts_half_closed(struct lvs_conn *cp)
 void lvs_conn_packet(const struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir dir)
 {
 	u8 state = READ_ONCE(cp->state), next = lvs_next_state(x, cp, dir, state);
-	u32 timeout = READ_ONCE(x->ns->timeout[lvs_proto_row(x->pkt.proto)][next]);
+	u32 timeout = lvs_state_timeout(x->ns, cp->dest, x->pkt.proto, next);
 	u32 now = (u32)jiffies;
 
 	if (unlikely(next != state || timeout != READ_ONCE(cp->timeout) ||
@@ -522,5 +542,6 @@ void lvs_conn_net_exit(struct lvs_netns *ns)
 			break;
 		schedule_timeout_uninterruptible(1);
 	}
+	lvs_linger_net_exit(ns);
 	lvs_port_pools_sweep(&ns->conns, (u32)jiffies, true);
 }

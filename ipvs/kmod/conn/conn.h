@@ -77,8 +77,18 @@ void lvs_conn_apply_state(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastus
 void lvs_conn_confirm(struct lvs_conn *cp);
 /* [packet] Sets or clears LVS_CONN_HEADER_DUE. */
 void lvs_conn_set_header_due(struct lvs_conn *cp, bool is_due);
-/* [packet] Clears LVS_CONN_ACK_DUE, so that @cp can become established. */
-void lvs_conn_clear_ack_due(struct lvs_conn *cp);
+/* [packet] Full NAT with TCP: gives @cp the gate of lvs_gate_of_record(). */
+void lvs_conn_shut_gate(struct lvs_conn *cp, u32 seq, u8 state);
+/* Shuts the gates of the connections whose source address this host has lost.  May sleep. */
+void lvs_conn_shut_gates(struct lvs_netns *ns);
+/* [packet] Full NAT: the server has sent @tcp through the open gate.  The gate and its records follow an upload. */
+void lvs_conn_move_gate(struct lvs_conn *cp, u32 ack);
+static __always_inline void lvs_conn_follow(struct lvs_conn *cp, const struct tcphdr *tcp)
+{
+	if (unlikely(lvs_gate_lags(lvs_conn_gate(cp), ntohl(tcp->ack_seq))) && tcp->ack)
+		lvs_conn_move_gate(cp, ntohl(tcp->ack_seq));
+}
+
 /* Only the mark of a packet shows that an unconfirmed connection belongs to its firewall-mark service. */
 static inline bool lvs_conn_lacks_mark(const struct lvs_conn *cp, u32 mark)
 {

@@ -126,10 +126,8 @@ static bool lvs_conn_is_spec(const struct lvs_conn *cp, const struct lvs_conn_sp
 		 (IP_VS_CONN_F_TEMPLATE | LVS_CONN_DEAD | LVS_CONN_INVALID));
 }
 
-struct lvs_conn *lvs_conn_table_find(const struct lvs_conn_table *t, const struct lvs_conn_spec *s)
+struct lvs_conn *lvs_conn_table_by_hash(const struct lvs_conn_table *t, const struct lvs_conn_spec *s, u32 hash)
 {
-	u32 hash = lvs_conn_table_hash(t, s->af, s->proto, s->caddr, s->cport, s->vaddr, s->vport) ^
-		   (s->call ? s->call->hash : 0);
 	const struct lvs_buckets *b;
 	struct lvs_node *n;
 
@@ -140,6 +138,13 @@ struct lvs_conn *lvs_conn_table_find(const struct lvs_conn_table *t, const struc
 			return cp;
 	}
 	return NULL;
+}
+
+struct lvs_conn *lvs_conn_table_find(const struct lvs_conn_table *t, const struct lvs_conn_spec *s)
+{
+	u32 hash = lvs_conn_table_hash(t, s->af, s->proto, s->caddr, s->cport, s->vaddr, s->vport);
+
+	return lvs_conn_table_by_hash(t, s, hash ^ (s->call ? s->call->hash : 0));
 }
 
 static bool lvs_conn_same(const struct lvs_node *n, const void *spec)
@@ -321,15 +326,14 @@ enum lvs_wheel_kind lvs_conn_kind(const struct lvs_conn *cp)
 	return READ_ONCE(cp->packets) ? LVS_WHEEL_IN_USE : LVS_WHEEL_CLOSED;
 }
 
-/* Another director sends a record when its connection begins to close, but none at the end.  It sends a UDP flow
- * only if that is in use. */
+/* Another director sends a record when its connection begins to close, but none at the end. */
 bool lvs_conn_port_is_spare(const struct lvs_conn *cp)
 {
 	bool is_synced = READ_ONCE(cp->flags) & IP_VS_CONN_F_SYNC;
 	u8 state = READ_ONCE(cp->state);
 
 	if (cp->proto != IPPROTO_TCP)
-		return !is_synced && !READ_ONCE(cp->packets);
+		return false;
 	return is_synced ? state != LVS_TCP_ESTABLISHED : lvs_tcp_kind(cp, state) != LVS_WHEEL_IN_USE;
 }
 

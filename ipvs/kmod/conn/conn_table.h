@@ -52,12 +52,13 @@ enum {
 	LVS_CONN_COUNTED = 1U << 28,	/* counted in dest->server.total */
 	LVS_CONN_UNANSWERED = 1U << 29,	/* TCP or UDP, not answered yet */
 	LVS_CONN_INVALID = 1U << 30,	/* a template that no new connection uses */
+	LVS_CONN_QUERY = 1U << 31,	/* full NAT with UDP: its datagrams are counted (udp_ports.h) */
 	/* The uapi does not use these. */
 	LVS_CONN_FULLNAT = 1U << 15,	/* embedded in a struct lvs_fullnat */
 	LVS_CONN_PROXY = 1U << 14,	/* its server gets the PROXY header... */
 	LVS_CONN_HEADER_DUE = 1U << 4,	/* ...and has not acknowledged it */
-	LVS_CONN_ACK_DUE = 1U << 3,	/* full NAT: the client has not acknowledged the server's SYN */
-	LVS_CONN_OF_FULLNAT = LVS_CONN_FULLNAT | LVS_CONN_PROXY | LVS_CONN_HEADER_DUE | LVS_CONN_ACK_DUE,
+	LVS_CONN_GATED = 1U << 3,	/* full NAT with TCP: its gate is not open */
+	LVS_CONN_OF_FULLNAT = LVS_CONN_FULLNAT | LVS_CONN_PROXY | LVS_CONN_HEADER_DUE | LVS_CONN_GATED,
 };
 
 /*
@@ -94,7 +95,8 @@ struct lvs_conn {
 		struct {
 			void *answer_next;
 			u32 answer_hash;
-			__be16 sport;	/* answer.tag: the source port of full NAT */
+			__be16 sport;	/* answer.tag: the source port of full NAT... */
+			bool is_narrow;	/* ...and its client has reported a path MTU that the server must not learn */
 		};
 	};
 	struct lvs_wheel_node due;	/* lazy: lastuse is checked when the node is due */
@@ -153,6 +155,12 @@ static __always_inline struct lvs_shift *lvs_conn_shift(const struct lvs_conn *c
 /* A connection with full NAT.  It may have LVS_CONN_LATE or LVS_CONN_PROXY, but not both. */
 struct lvs_fullnat {
 	struct lvs_port_pool *pool;	/* has the source address; NULL until lvs_conn_set_source() */
+	union {				/* under the connection's lock */
+		struct lvs_gate gate;	/* TCP */
+		struct lvs_query {	/* UDP */
+			u8 requests, answers;
+		} query;
+	};
 	struct lvs_shifted shifted;
 };
 
@@ -164,6 +172,11 @@ static __always_inline struct lvs_fullnat *lvs_fullnat(const struct lvs_conn *cp
 static __always_inline struct lvs_proxy *lvs_conn_proxy(const struct lvs_conn *cp)
 {
 	return &lvs_fullnat(cp)->shifted.proxy;
+}
+
+static __always_inline struct lvs_gate *lvs_conn_gate(const struct lvs_conn *cp)
+{
+	return &lvs_fullnat(cp)->gate;
 }
 
 static __always_inline const __be32 *lvs_conn_source(const struct lvs_conn *cp)
@@ -224,9 +237,17 @@ static __always_inline bool lvs_conn_awaits_first_sync(const struct lvs_conn *cp
 	return unlikely(READ_ONCE(cp->flags) & LVS_CONN_YOUNG) && READ_ONCE(cp->state) == LVS_TCP_ESTABLISHED;
 }
 
+enum { LVS_SYNC_REFRESHES = 8 };	/* a connection in use is synchronised this often per timeout */
+
+/* The copy on another director outlives @timeout by so many jiffies.  That covers the time until the next record. */
+static __always_inline u32 lvs_sync_margin(u32 timeout)
+{
+	return timeout / LVS_SYNC_REFRESHES + HZ;
+}
+
 /* Decides whether a connection can make room for another one. */
 enum lvs_wheel_kind lvs_conn_kind(const struct lvs_conn *cp);
-/* Full NAT: may a new connection take its port, if no port is free? */
+/* Full NAT with TCP: may a new connection take its port, if no port is free? */
 bool lvs_conn_port_is_spare(const struct lvs_conn *cp);
 /* Was the connection little used, and has it long been idle (@now: jiffies)?  Such a connection is
  * evicted before a new one is refused. */
@@ -251,15 +272,18 @@ struct lvs_conn_spec {
 	u32 timeout;			/* jiffies */
 	struct lvs_conn *control;	/* n_control is raised already */
 	u8 helper;			/* 1 + index into the helper's ports; 0: no helper */
+	u8 proxy;			/* with LVS_CONN_PROXY: the version of the header */
 	const struct lvs_pe_key *call;	/* for a template, or NULL */
 	const struct lvs_shift *shift;	/* for late binding, or NULL */
-	const struct lvs_proxy *proxy;	/* with LVS_CONN_PROXY or LVS_CONN_ACK_DUE; lvs_conn_new() computes its length */
+	const struct lvs_gate *gate;	/* for full NAT with TCP */
 };
 
 /* All of these must be called under rcu_read_lock().  Finds the connection of a packet on its way
  * to the server, and stores its hash in *@hash. */
 struct lvs_conn *lvs_conn_table_in(const struct lvs_conn_table *t, u8 af, u8 proto, const __be32 *saddr,
 				   __be16 sport, const __be32 *daddr, __be16 dport, u32 *hash);
+/* Finds the connection of @s that was inserted under @hash. */
+struct lvs_conn *lvs_conn_table_by_hash(const struct lvs_conn_table *t, const struct lvs_conn_spec *s, u32 hash);
 /* Finds the connection of a packet on its way back to the client. */
 struct lvs_conn *lvs_conn_table_out(const struct lvs_conn_table *t, u8 af, u8 proto, const __be32 *saddr,
 				    __be16 sport, const __be32 *daddr, __be16 dport);

@@ -4,6 +4,7 @@
 #include "conn/create.h"
 #include "conn/limit.h"
 #include "conn/slab.h"
+#include "conn/udp_ports.h"
 #include "table/dest.h"
 
 static void lvs_conn_bind(struct lvs_conn *cp, struct lvs_dest *dest)
@@ -68,11 +69,15 @@ static noinline struct lvs_conn *lvs_conn_alloc_fullnat(const struct lvs_conn_sp
 		f->shifted.shift = *s->shift;
 		f->shifted.c.c.flags = LVS_CONN_LATE;
 	} else if (s->flags & LVS_CONN_PROXY) {
-		f->shifted.proxy = *s->proxy;
+		f->shifted.proxy.version = s->proxy;
 		f->shifted.proxy.sent = (u32)jiffies - LVS_PROXY_PAUSE;
-		f->shifted.proxy.len = (u8)lvs_proxy_write(header, s->proxy->version, s->af, s->caddr, s->cport, s->vaddr, s->vport);
-	} else if (s->flags & LVS_CONN_ACK_DUE) {
-		f->shifted.proxy = *s->proxy;
+		f->shifted.proxy.len = (u8)lvs_proxy_write(header, s->proxy, s->af, s->caddr, s->cport, s->vaddr, s->vport);
+	}
+	if (s->proto == IPPROTO_TCP) {
+		f->gate = *s->gate;
+		f->shifted.c.c.flags |= f->gate.stage == LVS_GATE_OPEN ? 0 : LVS_CONN_GATED;
+	} else if (!(s->flags & IP_VS_CONN_F_SYNC)) {
+		f->shifted.c.c.flags |= LVS_CONN_QUERY;
 	}
 	return &f->shifted.c.c;
 }
@@ -157,9 +162,11 @@ bool lvs_conn_set_source(struct lvs_conn *cp, struct lvs_port_pool *pool, u16 po
 	cp->sport = htons(port);
 	if (unlikely(!lvs_conn_table_add_source(&cp->ns->conns, cp))) {
 		lvs_fullnat(cp)->pool = NULL;
-		lvs_port_release(pool, port, true);
+		lvs_port_pass_over(pool, port);
 		return false;
 	}
+	if (cp->proto == IPPROTO_UDP)
+		lvs_port_charge(pool, lvs_udp_client(&cp->ns->conns, cp), 1);
 	cp->in = lvs_delta_add(cp->in, lvs_delta_make(cp->af, lvs_conn_addr(cp, LVS_CLIENT), cp->cport, lvs_conn_source(cp), cp->sport));
 	return true;
 }

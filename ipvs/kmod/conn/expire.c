@@ -6,6 +6,7 @@
 #include "conn/conn.h"
 #include "conn/expire.h"
 #include "conn/limit.h"
+#include "conn/linger.h"
 #include "conn/syn_filter.h"
 #include "conn/timer.h"
 
@@ -65,6 +66,13 @@ void lvs_expire_work(struct work_struct *work)
 			cond_resched();
 	lvs_enforce_conn_max(ns);
 	lvs_syn_filter_update(ns);
+	/* Both need routes, and a namespace that is ending has none. */
+	if (lvs_conn_table_has_pools(&ns->conns) && maybe_get_net(ns->net)) {
+		if (xchg(&ns->has_lost_address, 0))
+			lvs_conn_shut_gates(ns);
+		lvs_linger_expire(ns, now);
+		put_net(ns->net);
+	}
 	lvs_expire_pools(ns);
 	if (lvs_htable_wants_resize(&ns->conns.tab))
 		queue_delayed_work(lvs_wq, &ns->resize_work, 1);

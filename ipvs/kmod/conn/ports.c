@@ -1,6 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "conn/ports.h"
 
+enum { LVS_PORTS_LEAST = 32 };		/* more than there are directors */
+
+static unsigned int lvs_source_ports = LVS_PORTS;
+module_param_named(source_ports, lvs_source_ports, uint, 0644);
+MODULE_PARM_DESC(source_ports, "full NAT uses so many ports from 1024 on, in pools made from now on");
+
 /* -------------------------------------------------------------------- pools -- */
 
 static bool lvs_port_pool_is(const struct lvs_node *n, const void *key)
@@ -14,6 +20,7 @@ static void lvs_port_pool_free(struct rcu_head *head)
 {
 	struct lvs_port_pool *pool = container_of(head, struct lvs_port_pool, rcu);
 
+	kfree(pool->quota);
 	kfree(pool->spare);
 	kfree(pool);
 }
@@ -26,11 +33,14 @@ static noinline struct lvs_node *lvs_port_pool_add(struct lvs_conn_table *t, con
 	if (!pool)
 		return NULL;
 	pool->spare = kzalloc(sizeof(pool->taken), GFP_ATOMIC | __GFP_NOWARN);
+	if (key->proto == IPPROTO_UDP)
+		pool->quota = kzalloc(sizeof(*pool->quota), GFP_ATOMIC | __GFP_NOWARN);
 	pool->key = *key;
+	pool->size = (u16)clamp(READ_ONCE(lvs_source_ports), (u32)LVS_PORTS_LEAST, (u32)LVS_PORTS);
 	pool->seen = now;
 	pool->next = (u16)lvs_random_below(LVS_PORTS);
 	spin_lock_init(&pool->lock);
-	if (pool->spare) {
+	if (pool->spare && (pool->quota || key->proto != IPPROTO_UDP)) {
 		other = lvs_htable_insert(&t->pools, &pool->node, hash, lvs_port_pool_is, key);
 		if (!other)
 			return &pool->node;
@@ -64,15 +74,18 @@ struct lvs_port_pool *lvs_port_pool_get(struct lvs_conn_table *t, const struct l
 /* True: the pool is dead now. */
 static bool lvs_port_pool_sweep(struct lvs_port_pool *pool, u32 now, bool all)
 {
-	bool is_dead;
+	bool is_dead, lingers;
 	u32 i;
 
 	spin_lock_bh(&pool->lock);
-	for (i = 0; pool->n_passed && i < LVS_PORT_WORDS; i++)
-		pool->spare[i] &= pool->taken[i];
-	pool->n_passed = 0;
+	lingers = atomic_read(&pool->n_lingering);
+	if (pool->n_resting && (pool->key.proto == IPPROTO_TCP || !lingers)) {
+		for (i = 0; i < LVS_PORT_WORDS; i++)
+			pool->spare[i] &= pool->taken[i];
+		pool->n_resting = 0;
+	}
 	/* A packet may have come after @now. */
-	is_dead = all || (!pool->n_taken && now - pool->seen + LVS_POOL_IDLE >= 2 * LVS_POOL_IDLE);
+	is_dead = all || (!pool->n_taken && !lingers && now - pool->seen + LVS_POOL_IDLE >= 2 * LVS_POOL_IDLE);
 	WRITE_ONCE(pool->is_dead, is_dead);
 	spin_unlock_bh(&pool->lock);
 	return is_dead;
@@ -139,9 +152,29 @@ static __always_inline u32 lvs_port_search(const struct lvs_port_pool *pool, boo
 	return i < LVS_PORTS ? i : lvs_port_scan(pool, spare, first, from);
 }
 
-static u32 lvs_share_edge(union lvs_port_share share, u32 rank)
+/* The first index of @share, and the one behind its last. */
+static u32 lvs_share_first(const struct lvs_port_pool *pool, union lvs_port_share share)
 {
-	return LVS_PORTS * rank / (share.others + 1U);
+	return (u32)pool->size * share.rank / (share.others + 1U);
+}
+
+static u32 lvs_share_end(const struct lvs_port_pool *pool, union lvs_port_share share)
+{
+	return pool->size * (share.rank + 1U) / (share.others + 1U);
+}
+
+u16 lvs_port_random(const struct lvs_port_pool *pool, union lvs_port_share share)
+{
+	u32 first = lvs_share_first(pool, share);
+
+	return (u16)(LVS_PORT_FIRST + first + lvs_random_below(lvs_share_end(pool, share) - first));
+}
+
+bool lvs_port_is_in_share(const struct lvs_port_pool *pool, u16 port, union lvs_port_share share)
+{
+	u32 i = port - LVS_PORT_FIRST;
+
+	return i >= lvs_share_first(pool, share) && i < lvs_share_end(pool, share);
 }
 
 /* Must be called with pool->lock held. */
@@ -149,7 +182,7 @@ static void lvs_port_mark_taken(struct lvs_port_pool *pool, u32 i)
 {
 	if (!pool->n_taken++)
 		pool->oldest = (u16)i;
-	pool->n_passed -= lvs_port_bit(pool->spare, i);
+	pool->n_resting -= lvs_port_bit(pool->spare, i);
 	lvs_port_set_bit(pool->spare, i, false);
 	lvs_port_set_bit(pool->taken, i, true);
 }
@@ -160,12 +193,11 @@ u16 lvs_port_take(struct lvs_port_pool *pool, union lvs_port_share share)
 
 	spin_lock(&pool->lock);
 	if (pool->key.proto == IPPROTO_UDP)
-		pool->next = (u16)lvs_random_below(LVS_PORTS);
-	if (pool->n_taken + pool->n_passed < LVS_PORTS) {
-		i = lvs_port_search(pool, false, pool->next, lvs_share_edge(share, share.rank),
-				    lvs_share_edge(share, share.rank + 1U));
-		if (i == LVS_PORTS)
-			i = lvs_port_search(pool, false, pool->next, 0, LVS_PORTS);
+		pool->next = lvs_port_random(pool, share) - LVS_PORT_FIRST;
+	if (pool->n_taken + pool->n_resting < LVS_PORTS) {
+		i = lvs_port_search(pool, false, pool->next, lvs_share_first(pool, share), lvs_share_end(pool, share));
+		if (i == LVS_PORTS && pool->key.proto == IPPROTO_TCP)
+			i = lvs_port_search(pool, false, pool->next, 0, pool->size);
 	}
 	if (i < LVS_PORTS) {
 		lvs_port_mark_taken(pool, i);
@@ -173,6 +205,19 @@ u16 lvs_port_take(struct lvs_port_pool *pool, union lvs_port_share share)
 	}
 	spin_unlock(&pool->lock);
 	return i < LVS_PORTS ? (u16)(LVS_PORT_FIRST + i) : 0;
+}
+
+bool lvs_port_take_if_free(struct lvs_port_pool *pool, u16 port)
+{
+	u32 i = port - LVS_PORT_FIRST;
+	bool is_free;
+
+	spin_lock(&pool->lock);
+	is_free = !lvs_port_bit(pool->taken, i) && !lvs_port_bit(pool->spare, i);
+	if (is_free)
+		lvs_port_mark_taken(pool, i);
+	spin_unlock(&pool->lock);
+	return is_free;
 }
 
 /* Without peers all directors have the same share.  Then a backup goes on where the master has stopped. */
@@ -185,20 +230,32 @@ bool lvs_port_claim(struct lvs_port_pool *pool, u16 port, union lvs_port_share s
 	is_free = !lvs_port_bit(pool->taken, i);
 	if (is_free) {
 		lvs_port_mark_taken(pool, i);
-		if (i >= lvs_share_edge(share, share.rank) && i < lvs_share_edge(share, share.rank + 1U))
+		if (lvs_port_is_in_share(pool, port, share))
 			pool->next = (u16)(i + 1);
 	}
 	spin_unlock(&pool->lock);
 	return is_free;
 }
 
-void lvs_port_release(struct lvs_port_pool *pool, u16 port, bool pass_over)
+void lvs_port_release(struct lvs_port_pool *pool, u16 port, bool rests)
 {
 	spin_lock(&pool->lock);
 	lvs_port_set_bit(pool->taken, port - LVS_PORT_FIRST, false);
-	lvs_port_set_bit(pool->spare, port - LVS_PORT_FIRST, pass_over);
+	lvs_port_set_bit(pool->spare, port - LVS_PORT_FIRST, rests);
 	pool->n_taken--;
-	pool->n_passed += pass_over;
+	pool->n_resting += rests;
+	spin_unlock(&pool->lock);
+}
+
+void lvs_port_end_rest(struct lvs_port_pool *pool, u16 port)
+{
+	u32 i = port - LVS_PORT_FIRST;
+
+	spin_lock(&pool->lock);
+	if (!lvs_port_bit(pool->taken, i) && lvs_port_bit(pool->spare, i)) {
+		lvs_port_set_bit(pool->spare, i, false);
+		pool->n_resting--;
+	}
 	spin_unlock(&pool->lock);
 }
 
@@ -221,4 +278,35 @@ u16 lvs_port_next_spare(struct lvs_port_pool *pool)
 		pool->oldest = (u16)(i + 1);
 	spin_unlock(&pool->lock);
 	return i < LVS_PORTS ? (u16)(LVS_PORT_FIRST + i) : 0;
+}
+
+/* -------------------------------------------------------------------- quota -- */
+
+static u32 lvs_quota_allowance(const struct lvs_port_pool *pool)
+{
+	return pool->size / 512 + 1;
+}
+
+static u32 *lvs_quota_cell(const struct lvs_port_pool *pool, u32 client, u32 row)
+{
+	return &pool->quota->held[row][(client >> 16 * row) % LVS_QUOTA_CELLS];
+}
+
+void lvs_port_charge(struct lvs_port_pool *pool, u32 client, int by)
+{
+	u32 *first = lvs_quota_cell(pool, client, 0), *second = lvs_quota_cell(pool, client, 1);
+
+	spin_lock(&pool->lock);
+	if (max(*first, *first + by) > lvs_quota_allowance(pool))
+		WRITE_ONCE(pool->excess, pool->excess + by);
+	WRITE_ONCE(*first, *first + by);
+	WRITE_ONCE(*second, *second + by);
+	spin_unlock(&pool->lock);
+}
+
+bool lvs_port_is_over_quota(const struct lvs_port_pool *pool, u32 client, union lvs_port_share share)
+{
+	return READ_ONCE(*lvs_quota_cell(pool, client, 0)) >= lvs_quota_allowance(pool) &&
+	       READ_ONCE(*lvs_quota_cell(pool, client, 1)) >= lvs_quota_allowance(pool) &&
+	       READ_ONCE(pool->excess) >= (lvs_share_end(pool, share) - lvs_share_first(pool, share)) * 3 / 4;
 }

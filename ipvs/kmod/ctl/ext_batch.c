@@ -66,6 +66,7 @@ static void lvs_dest_cfg_of(const struct lvs_dest *d, struct lvs_dest_cfg *cfg)
 	cfg->tun_type = d->tun_type;
 	cfg->tun_port = d->tun_port;
 	cfg->tun_flags = d->tun_flags;
+	cfg->idle_timeout = d->idle_timeout / HZ;
 }
 
 /* True if @a and @b are the same settings, apart from full NAT. */
@@ -74,7 +75,7 @@ static bool lvs_dest_cfg_equal(const struct lvs_dest_cfg *a, const struct lvs_de
 	return (a->fwd & IP_VS_CONN_F_FWD_MASK) == (b->fwd & IP_VS_CONN_F_FWD_MASK) &&
 	       a->weight == b->weight && a->u_threshold == b->u_threshold &&
 	       a->l_threshold == b->l_threshold && a->tun_type == b->tun_type &&
-	       a->tun_port == b->tun_port && a->tun_flags == b->tun_flags;
+	       a->tun_port == b->tun_port && a->tun_flags == b->tun_flags && a->idle_timeout == b->idle_timeout;
 }
 
 static int lvs_check_service(struct lvs_batch *b, struct lvs_step *s)

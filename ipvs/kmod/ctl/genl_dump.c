@@ -147,7 +147,8 @@ int lvs_fill_dest(struct sk_buff *skb, int attr, struct lvs_dest *dest, bool sta
 	struct lvs_stats s;
 
 	if (!nest || lvs_fill_dest_cfg(skb, dest) || (stats && lvs_fill_dest_conns(skb, dest)) ||
-	    nla_put_u16(skb, IPVS_DEST_ATTR_ADDR_FAMILY, dest->server.af) || lvs_fill_sources(skb, dest, stats))
+	    nla_put_u16(skb, IPVS_DEST_ATTR_ADDR_FAMILY, dest->server.af) || lvs_fill_sources(skb, dest, stats) ||
+	    (dest->idle_timeout && nla_put_u32(skb, LVSD_IPVS_DEST_ATTR_IDLE_TIMEOUT, dest->idle_timeout / HZ)))
 		return -EMSGSIZE;
 	if (stats) {
 		lvs_dest_stats(dest, &s);

@@ -32,7 +32,7 @@ static const struct nla_policy lvs_svc_policy[IPVS_SVC_ATTR_MAX + 1] = {
 	[IPVS_SVC_ATTR_PE_NAME] = { .type = NLA_NUL_STRING, .len = IP_VS_PENAME_MAXLEN },
 };
 
-static const struct nla_policy lvs_dest_policy[LVSD_IPVS_DEST_ATTR_PROXY + 1] = {
+static const struct nla_policy lvs_dest_policy[LVSD_IPVS_DEST_ATTR_END] = {
 	[IPVS_DEST_ATTR_ADDR] = { .type = NLA_BINARY, .len = sizeof(union nf_inet_addr) },
 	[IPVS_DEST_ATTR_PORT] = { .type = NLA_U16 },
 	[IPVS_DEST_ATTR_FWD_METHOD] = { .type = NLA_U32 },
@@ -49,6 +49,7 @@ static const struct nla_policy lvs_dest_policy[LVSD_IPVS_DEST_ATTR_PROXY + 1] = 
 	[IPVS_DEST_ATTR_TUN_FLAGS] = { .type = NLA_U16 },
 	[LVSD_IPVS_DEST_ATTR_SOURCES] = { .type = NLA_BINARY, .len = LVSD_IPVS_MAX_SOURCES * sizeof(union nf_inet_addr) },
 	[LVSD_IPVS_DEST_ATTR_PROXY] = { .type = NLA_U32 },
+	[LVSD_IPVS_DEST_ATTR_IDLE_TIMEOUT] = { .type = NLA_U32 },
 };
 
 static const struct nla_policy lvs_daemon_policy[IPVS_DAEMON_ATTR_MAX + 1] = {
@@ -140,6 +141,8 @@ static int lvs_parse_sources(struct nlattr *const *tb, struct lvs_dest_cfg *cfg)
 
 static int lvs_parse_dest_cfg(struct nlattr *const *tb, struct lvs_dest_cfg *cfg)
 {
+	enum { MAX_IDLE_TIMEOUT = 2000000 };	/* seconds; as jiffies they fit an s32 */
+
 	if (!tb[IPVS_DEST_ATTR_FWD_METHOD] || !tb[IPVS_DEST_ATTR_WEIGHT] ||
 	    !tb[IPVS_DEST_ATTR_U_THRESH] || !tb[IPVS_DEST_ATTR_L_THRESH])
 		return -EINVAL;
@@ -154,17 +157,22 @@ static int lvs_parse_dest_cfg(struct nlattr *const *tb, struct lvs_dest_cfg *cfg
 		cfg->tun_port = nla_get_be16(tb[IPVS_DEST_ATTR_TUN_PORT]);
 	if (tb[IPVS_DEST_ATTR_TUN_FLAGS])
 		cfg->tun_flags = nla_get_u16(tb[IPVS_DEST_ATTR_TUN_FLAGS]);
+	if (tb[LVSD_IPVS_DEST_ATTR_IDLE_TIMEOUT]) {
+		cfg->idle_timeout = nla_get_u32(tb[LVSD_IPVS_DEST_ATTR_IDLE_TIMEOUT]);
+		if (!cfg->idle_timeout || cfg->idle_timeout > MAX_IDLE_TIMEOUT)
+			return -EINVAL;
+	}
 	return lvs_parse_sources(tb, cfg);
 }
 
 int lvs_parse_dest(const struct nlattr *nest, u16 af, struct lvs_dest_key *key,
 		   struct lvs_dest_cfg *cfg)
 {
-	struct nlattr *tb[LVSD_IPVS_DEST_ATTR_PROXY + 1];
+	struct nlattr *tb[LVSD_IPVS_DEST_ATTR_END];
 	int err;
 
 	if (!nest ||
-	    nla_parse_nested_deprecated(tb, LVSD_IPVS_DEST_ATTR_PROXY, nest, lvs_dest_policy, NULL))
+	    nla_parse_nested_deprecated(tb, LVSD_IPVS_DEST_ATTR_END - 1, nest, lvs_dest_policy, NULL))
 		return -EINVAL;
 	if (!tb[IPVS_DEST_ATTR_ADDR] || !tb[IPVS_DEST_ATTR_PORT])
 		return -EINVAL;

@@ -56,7 +56,7 @@ enum {
 	LVS_FLOW_BUSY = 1,		/* in place of a connection: being written */
 	/* These always take the whole stack. */
 	LVS_FAST_NOT = IP_VS_CONN_F_ONE_PACKET | LVS_CONN_NO_REPLY_ENTRY |
-		       LVS_CONN_REFUSED | LVS_CONN_EXTRA | LVS_CONN_HEADER_DUE,
+		       LVS_CONN_REFUSED | LVS_CONN_EXTRA | LVS_CONN_HEADER_DUE | LVS_CONN_GATED | LVS_CONN_QUERY,
 	/* The first answer changes the connection. */
 	LVS_FAST_NOT_REPLY = LVS_FAST_NOT | LVS_CONN_UNANSWERED,
 	/* An offload tick lasts an eighth to a quarter of a second. */

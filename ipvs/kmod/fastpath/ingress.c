@@ -147,6 +147,8 @@ static __always_inline unsigned int lvs_fast_forward(struct lvs_netns *ns, struc
 	lvs_fast_decrement_ttl(skb, af);
 	if (reply) {
 		lvs_count_out(cp->dest, p->end);
+		if (fullnat && p->proto == IPPROTO_TCP)
+			lvs_conn_follow(cp, (const struct tcphdr *)(skb->data + p->l4));
 		if (af == AF_INET && !fullnat && READ_ONCE(ns->net->ipv4.sysctl_ip_fwd_update_priority))
 			skb->priority = rt_tos2priority(ip_hdr(skb)->tos);
 		lvs_rewrite_headers(skb, p, af, lvs_end_addr(cp, af, LVS_VIRTUAL), cp->vport,

@@ -12,6 +12,7 @@
 #include "fastpath/flowtable.h"
 #include "fastpath/hooks.h"
 #include "fastpath/offload.h"
+#include "packet/output.h"
 
 /* ----------------------------------------- offload despite foreign hooks -- */
 
@@ -213,6 +214,8 @@ static noinline void lvs_fast_try_offload(struct lvs_ctx *x, struct lvs_conn *cp
 	u32 permit;
 
 	if (mode == LVSD_IPVS_FAST_NEVER || !lvs_fast_is_usual(x, dst))
+		return;
+	if (dir == LVS_DIR_OUT && READ_ONCE(cp->flags) & LVS_CONN_FULLNAT && lvs_fullnat_is_narrow(cp, dst))
 		return;
 	if (lvs_fast_suffices(x, dst, 0)) {
 		lvs_fast_offload(x->ns, cp, &x->pkt, x->skb->dev->ifindex, dir, dst, 0);

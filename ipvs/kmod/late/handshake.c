@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "late/handshake.h"
+#include "lib/gate.h"
 #include "lib/state.h"
 
 enum { LVS_HOLD_LEAST = 512, LVS_USUAL_MSS = 536, LVS_LEAST_MSS = 256 };
@@ -29,7 +30,7 @@ void lvs_handshake_choose(struct lvs_handshake *w, bool is_mine, u32 now)
 	w->stage = LVS_STAGE_CONNECTING;
 	w->since = now;
 	w->is_mine = is_mine;
-	w->was_reset = false;
+	w->resets = 0;
 	w->repeats = 0;
 }
 
@@ -202,10 +203,10 @@ enum lvs_handshake_step lvs_handshake_server(struct lvs_handshake *w, const stru
 		return answers ? LVS_DO_REFUSED : LVS_DO_NONE;
 	if (s->flags & LVS_TCP_SYN && answers)
 		return LVS_DO_BIND;
-	if (w->was_reset)
+	if (w->resets == LVS_GATE_RESETS)
 		return LVS_DO_NONE;
-	w->was_reset = true;
-	return LVS_DO_RESET;
+	w->resets++;
+	return s->flags & LVS_TCP_SYN ? LVS_DO_RESET : LVS_DO_REOPEN;
 }
 
 struct lvs_segment lvs_handshake_syn(const struct lvs_handshake *w)

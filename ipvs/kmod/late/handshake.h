@@ -48,7 +48,8 @@ struct lvs_handshake {
 	u16 window;			/* the client's latest */
 	u8 stage;
 	u8 asks, repeats;
-	bool is_mine, was_reset;	/* about the current server */
+	bool is_mine;			/* about the current server... */
+	u8 resets;			/* ...and its foreign segments */
 	bool fin;			/* a FIN follows the held data */
 	/* The data: @have octets from the beginning, and one more piece behind a gap. */
 	u32 have, from, to, room;
@@ -65,7 +66,8 @@ enum lvs_handshake_step {
 	LVS_DO_LOCAL,			/* connect to the local socket */
 	LVS_DO_CONNECT,			/* send lvs_handshake_syn() */
 	LVS_DO_UNANSWERED, LVS_DO_REFUSED,
-	LVS_DO_RESET,			/* the server has an older connection with these ports: reset it, and call */
+	LVS_DO_RESET,			/* the server has an older handshake with these ports: reset it, and call */
+	LVS_DO_REOPEN,			/* the same, perhaps in TIME_WAIT: reset it, and send lvs_segment_reopen() */
 	LVS_DO_BIND,
 };
 

@@ -290,6 +290,14 @@ static void lvs_late_reset(struct lvs_turn *t, const struct lvs_waiter *w, u32 s
 	lvs_late_to_server(t, w, &(struct lvs_segment){ .flags = LVS_TCP_RST, .seq = seq });
 }
 
+static void lvs_late_reopen(struct lvs_turn *t, const struct lvs_waiter *w, const struct lvs_segment *foreign)
+{
+	const struct lvs_segment syn = lvs_segment_reopen(foreign);
+
+	lvs_late_reset(t, w, foreign->ack);
+	lvs_late_to_server(t, w, &syn);
+}
+
 static void lvs_late_connect_local(struct lvs_turn *t, struct lvs_waiter *w)
 {
 	lvs_waiter_release_port(w);
@@ -364,7 +372,7 @@ static struct lvs_conn *lvs_late_conn(struct lvs_turn *t, struct lvs_waiter *w, 
 		return NULL;
 	w->fullnat = NULL;
 	*lvs_conn_shift(cp) = *shift;
-	lvs_conn_apply_state(cp, state, READ_ONCE(ns->timeout[LVS_ROW_TCP][state]), (u32)jiffies);
+	lvs_conn_apply_state(cp, state, lvs_state_timeout(ns, dest, IPPROTO_TCP, state), (u32)jiffies);
 	if (lvs_conn_publish(cp, lvs_conn_table_hash(&ns->conns, s.af, s.proto, s.caddr, s.cport, s.vaddr, s.vport)) != cp)
 		return NULL;
 	return cp;
@@ -421,6 +429,9 @@ static void lvs_late_step(struct lvs_turn *t, struct lvs_waiter *w, enum lvs_han
 		break;
 	case LVS_DO_LOCAL:
 		lvs_late_connect_local(t, w);
+		break;
+	case LVS_DO_REOPEN:
+		lvs_late_reopen(t, w, s);
 		break;
 	case LVS_DO_RESET:
 		lvs_late_reset(t, w, s->ack);
@@ -719,6 +730,8 @@ static bool lvs_late_is_worker(const struct lvs_late *late, u32 port)
 static bool lvs_late_reserve(struct lvs_turn *t, struct lvs_waiter *w, struct lvs_dest *dest)
 {
 	const struct lvs_sources *sources = rcu_dereference(dest->sources);
+	/* The connection is published only after both handshakes. */
+	const struct lvs_gate open = { .stage = LVS_GATE_OPEN, .seq = w->wait.syn.seq };
 	const struct lvs_shift unknown = {};
 	struct lvs_conn_spec s = lvs_late_spec(t, w, dest, &unknown);
 	struct lvs_conn *cp;
@@ -728,6 +741,7 @@ static bool lvs_late_reserve(struct lvs_turn *t, struct lvs_waiter *w, struct lv
 	if (sources->proxy)
 		return false;
 	s.flags |= LVS_CONN_FULLNAT;
+	s.gate = &open;
 	cp = lvs_source_conn_new(t->late->ns, &s, sources->words, sources->n, w->q.serial);
 	w->fullnat = IS_ERR(cp) ? NULL : cp;
 	return w->fullnat;

@@ -38,6 +38,7 @@ struct lvs_dest_cfg {
 	u8 tun_type;
 	__be16 tun_port;
 	u16 tun_flags;
+	u32 idle_timeout;		/* seconds; 0: the namespace's */
 	/* Full NAT.  The addresses are packed, and belong to the caller. */
 	u16 sources_size;		/* octets; 0: plain NAT, or another method */
 	u8 proxy;			/* version of the PROXY protocol; 0: no header */

@@ -91,49 +91,49 @@ u32 lvs_proxy_write(u8 *to, u8 version, u8 af, const __be32 *client, __be16 cpor
 
 /* ------------------------------------------------------------ the segments -- */
 
-enum lvs_proxy_request lvs_proxy_request(struct lvs_proxy *p, const struct lvs_segment *s, bool is_due, u32 now)
+enum lvs_proxy_request lvs_proxy_request(struct lvs_proxy *p, const struct lvs_gate *g, const struct lvs_segment *s,
+					 bool is_due, u32 now)
 {
 	bool is_empty = !s->len && !(s->flags & LVS_TCP_FIN);
 
 	if (s->flags & LVS_TCP_RST)
 		return LVS_PROXY_PASS;
 	if (s->flags & LVS_TCP_SYN) {
-		bool is_late = s->seq == p->isn && (!is_due || READ_ONCE(p->is_open));
+		bool is_late = s->seq == g->seq && (!is_due || g->stage > LVS_GATE_SYN_RECEIVED);
 
 		return is_late || s->flags & (LVS_TCP_ACK | LVS_TCP_FIN) ? LVS_PROXY_DROP : LVS_PROXY_REPLACE;
 	}
 	if (!is_due)
 		return LVS_PROXY_PASS;
-	if (!READ_ONCE(p->is_accepted) || !(s->flags & LVS_TCP_ACK))
+	if (!(s->flags & LVS_TCP_ACK))
 		return LVS_PROXY_DROP;
-	WRITE_ONCE(p->is_open, true);
 	/* A segment that only borders on the header could still have a FIN or an urgent pointer in it. */
-	if (is_empty || p->isn - s->seq <= p->len + s->len + 1) {
+	if (is_empty || g->seq - s->seq <= p->len + s->len + 1) {
 		WRITE_ONCE(p->sent, now);
 		return LVS_PROXY_REPLACE;
 	}
-	if (s->seq != p->isn + 1 || now - READ_ONCE(p->sent) < LVS_PROXY_PAUSE)
+	if (s->seq != g->seq + 1 || now - READ_ONCE(p->sent) < LVS_PROXY_PAUSE)
 		return LVS_PROXY_PASS;
 	WRITE_ONCE(p->sent, now);
 	return LVS_PROXY_PRECEDE;
 }
 
 /* The SYN loses Fast Open and Multipath TCP with the other unknown options: both count the bytes of the stream. */
-struct lvs_segment lvs_proxy_segment(const struct lvs_proxy *p, const struct lvs_segment *s)
+struct lvs_segment lvs_proxy_segment(const struct lvs_proxy *p, const struct lvs_gate *g, const struct lvs_segment *s)
 {
 	struct lvs_segment made = *s;
 
-	if (s->flags & LVS_TCP_SYN && s->seq != p->isn) {
+	if (s->flags & LVS_TCP_SYN && s->seq != g->seq) {
 		/* The client may have lost its connection.  The server answers an old number as it would answer the SYN:
 		 * with an ACK.  The client resets that, and its next SYN gets a new connection. */
-		made = (struct lvs_segment){ .flags = LVS_TCP_ACK, .seq = p->isn - p->len, .ack = READ_ONCE(p->server_isn) + 1,
+		made = (struct lvs_segment){ .flags = LVS_TCP_ACK, .seq = g->seq - p->len, .ack = g->server_isn[0] + 1,
 					     .window = s->window, .has_ts = s->has_ts, .tsval = s->tsval };
 	} else if (s->flags & LVS_TCP_SYN) {
 		made.seq -= p->len;
 		made.len = 0;
 	} else {
 		made.flags = LVS_TCP_ACK | LVS_TCP_PSH;
-		made.seq = p->isn + 1 - p->len;
+		made.seq = g->seq + 1 - p->len;
 		made.len = p->len;
 	}
 	return made;
@@ -141,20 +141,17 @@ struct lvs_segment lvs_proxy_segment(const struct lvs_proxy *p, const struct lvs
 
 /* After a failover the header may be due here although it arrived long ago.  So no test depends on the
  * order of two numbers. */
-enum lvs_proxy_reply lvs_proxy_reply(struct lvs_proxy *p, const struct lvs_segment *s, bool is_due)
+enum lvs_proxy_reply lvs_proxy_reply(const struct lvs_proxy *p, const struct lvs_gate *g, const struct lvs_segment *s, bool is_due)
 {
-	bool is_missing = s->flags & LVS_TCP_ACK && p->isn - s->ack < p->len;
+	bool is_missing = s->flags & LVS_TCP_ACK && g->seq - s->ack < p->len;
 
-	if (s->flags & LVS_TCP_SYN) {
-		if (!is_missing || s->ack != p->isn + 1 - p->len)
-			return READ_ONCE(p->is_accepted) ? LVS_PROXY_FORGOTTEN : LVS_PROXY_UNRELATED;
-		WRITE_ONCE(p->is_accepted, true);
-		return LVS_PROXY_MISSING;
-	}
+	if (s->flags & LVS_TCP_SYN)
+		return is_missing && s->ack == g->seq + 1 - p->len ? LVS_PROXY_MISSING : LVS_PROXY_FORGOTTEN;
 	if (!is_due)
 		return LVS_PROXY_UNRELATED;
 	if (is_missing)
 		return LVS_PROXY_MISSING;
-	return READ_ONCE(p->is_open) && (s->flags & (LVS_TCP_ACK | LVS_TCP_RST)) == LVS_TCP_ACK ? LVS_PROXY_ARRIVED :
-												  LVS_PROXY_UNRELATED;
+	if (g->stage == LVS_GATE_OPEN && (s->flags & (LVS_TCP_ACK | LVS_TCP_RST)) == LVS_TCP_ACK)
+		return LVS_PROXY_ARRIVED;
+	return LVS_PROXY_UNRELATED;
 }

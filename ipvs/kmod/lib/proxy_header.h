@@ -25,7 +25,7 @@
 #ifndef LVS_LIB_PROXY_HEADER_H
 #define LVS_LIB_PROXY_HEADER_H
 
-#include "lib/tcp_segment.h"
+#include "lib/gate.h"
 
 enum {
 	LVS_PROXY_VERSIONS = 2,
@@ -33,14 +33,10 @@ enum {
 	LVS_PROXY_PAUSE = HZ / 20,	/* first bytes that follow the header so closely do not repeat it */
 };
 
-/* Full NAT without a header uses only server_isn. */
+/* The gate has the client's first number and the stage of the handshake.  It sees each segment first. */
 struct lvs_proxy {
-	u32 isn;			/* the client's */
-	u32 server_isn;			/* random until the SYN-ACK; 0 in a connection from a record */
 	u32 sent;			/* jiffies when the header last left */
 	u8 version, len;
-	bool is_accepted;		/* the server has answered the SYN */
-	bool is_open;			/* the client has gone on, so it needs no further SYN */
 };
 
 /* Writes the header for TCP from @client to @service, and returns its length.  @to has LVS_PROXY_LONGEST
@@ -54,10 +50,11 @@ enum lvs_proxy_request {
 	LVS_PROXY_PRECEDE,		/* it gets lvs_proxy_segment() first */
 };
 /* A segment of the client.  @is_due: the server has not acknowledged the header.  @now: jiffies. */
-enum lvs_proxy_request lvs_proxy_request(struct lvs_proxy *p, const struct lvs_segment *s, bool is_due, u32 now);
+enum lvs_proxy_request lvs_proxy_request(struct lvs_proxy *p, const struct lvs_gate *g, const struct lvs_segment *s,
+					 bool is_due, u32 now);
 /* For the client's SYN, the SYN for the server.  For a SYN with another number, an ACK.  For any other segment, the
  * segment of the header. */
-struct lvs_segment lvs_proxy_segment(const struct lvs_proxy *p, const struct lvs_segment *s);
+struct lvs_segment lvs_proxy_segment(const struct lvs_proxy *p, const struct lvs_gate *g, const struct lvs_segment *s);
 
 enum lvs_proxy_reply {
 	LVS_PROXY_UNRELATED,		/* it says nothing about the header */
@@ -66,12 +63,12 @@ enum lvs_proxy_reply {
 	LVS_PROXY_FORGOTTEN,		/* the server has begun another connection with these ports */
 };
 /* A segment of the server. */
-enum lvs_proxy_reply lvs_proxy_reply(struct lvs_proxy *p, const struct lvs_segment *s, bool is_due);
+enum lvs_proxy_reply lvs_proxy_reply(const struct lvs_proxy *p, const struct lvs_gate *g, const struct lvs_segment *s, bool is_due);
 
 /* Is @seq the number of the server's SYN, or of an octet of the header? */
-static inline bool lvs_proxy_covers(const struct lvs_proxy *p, u32 seq)
+static inline bool lvs_proxy_covers(const struct lvs_proxy *p, const struct lvs_gate *g, u32 seq)
 {
-	return p->isn - seq <= p->len;
+	return g->seq - seq <= p->len;
 }
 
 #endif

@@ -94,6 +94,11 @@ u32 lvs_segment_write(u8 *to, const struct lvs_segment *s)
 	return size;
 }
 
+struct lvs_segment lvs_segment_reopen(const struct lvs_segment *foreign)
+{
+	return (struct lvs_segment){ .flags = LVS_TCP_SYN, .seq = foreign->ack + U16_MAX, .window = U16_MAX, .scale = LVS_NO_SCALE };
+}
+
 /* ------------------------------------------------------------------ shifts -- */
 
 void lvs_shift_put(u8 *to, const struct lvs_shift *s)

@@ -42,6 +42,13 @@ bool lvs_segment_read(const struct lvs_buf *buf, u32 l4, u32 end, struct lvs_seg
 /* Writes a header without ports and checksum, and returns its size.  @to has LVS_TCP_LONGEST octets. */
 u32 lvs_segment_write(u8 *to, const struct lvs_segment *s);
 
+/*
+ * A server has answered our SYN with @foreign, an ACK of an earlier connection.  A reset ends that connection, but not a
+ * TIME_WAIT that follows RFC 1337.  The returned SYN does: it has a higher number and no timestamp (RFC 1122, 4.2.2.13).
+ * Reset its SYN-ACK, too.  Then the server accepts any SYN, so no later segment needs other numbers.
+ */
+struct lvs_segment lvs_segment_reopen(const struct lvs_segment *foreign);
+
 struct lvs_shift {
 	u32 seq, ts;
 	u32 isn;			/* the client's; it distinguishes this connection from a later one */

@@ -4,10 +4,13 @@
  * leave as its own packets do.  Nothing passes FORWARD.  FULLNAT.md has the whole picture.
  */
 #include "conn/conn.h"
+#include "conn/listing.h"
 #include "conn/nfct.h"
+#include "conn/udp_ports.h"
 #include "fastpath/hooks.h"
 #include "late/hooks.h"
 #include "packet/fullnat.h"
+#include "packet/hooks.h"
 #include "packet/mangle.h"
 #include "packet/output.h"
 #include "packet/retry.h"
@@ -59,26 +62,81 @@ static struct dst_entry *lvs_fullnat_client_route(const struct lvs_ctx *x, const
 			      lvs_conn_addr(cp, LVS_CLIENT), cp->cport, x->skb->mark);
 }
 
-/* ---------------------------------------------------------- the handshake -- */
-
-/* An established connection keeps its port.  So its client must show that it has got the SYN-ACK. */
-static void lvs_fullnat_note_syn(const struct lvs_ctx *x, struct lvs_conn *cp)
+static void lvs_fullnat_count_datagram(struct lvs_conn *cp, enum lvs_dir dir)
 {
-	struct lvs_segment s;
-
-	if (lvs_segment_read(x->skb, x->pkt.l4, x->pkt.end, &s) && s.flags & LVS_TCP_SYN)
-		WRITE_ONCE(lvs_conn_proxy(cp)->server_isn, s.seq);
+	spin_lock(&cp->lock);
+	lvs_udp_count(cp, dir, (u32)jiffies);
+	spin_unlock(&cp->lock);
 }
 
-static void lvs_fullnat_check_ack(const struct lvs_ctx *x, struct lvs_conn *cp)
+/* --------------------------------------------------------------- the gate -- */
+
+/* Must be called with cp->lock held. */
+static void lvs_fullnat_update_gated(struct lvs_conn *cp)
 {
-	/* With Fast Open, the first ACK that arrives may cover data, too. */
-	enum { FIRST_DATA = 1 << 16 };
+	if (lvs_conn_gate(cp)->stage == LVS_GATE_OPEN)
+		WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_GATED);
+}
+
+/* False: drop the segment. */
+static noinline bool lvs_fullnat_gate_request(const struct lvs_ctx *x, struct lvs_conn *cp)
+{
+	struct lvs_segment s;
+	bool passes;
+
+	if (!lvs_segment_read(x->skb, x->pkt.l4, x->pkt.end, &s))
+		return false;
+	spin_lock(&cp->lock);
+	passes = lvs_gate_request(lvs_conn_gate(cp), &s);
+	lvs_fullnat_update_gated(cp);
+	spin_unlock(&cp->lock);
+	return passes;
+}
+
+/* The client answers an ACK with wrong numbers with the right ones, or with a reset (RFC 9293, 3.10.7). */
+static void lvs_fullnat_tickle(const struct lvs_conn *cp)
+{
+	const struct lvs_segment ack = { .flags = LVS_TCP_ACK, .seq = get_random_u32(), .ack = get_random_u32() };
+	struct lvs_pkt ends = { .af = cp->af, .sport = cp->vport, .dport = cp->cport };
+
+	lvs_conn_end(cp, LVS_VIRTUAL, &ends.saddr);
+	lvs_conn_end(cp, LVS_CLIENT, &ends.daddr);
+	lvs_segment_output(cp->ns->net, &ends, &ack, false);
+}
+
+/* The server has answered with @s, a segment of an earlier connection with this port. */
+static void lvs_fullnat_end_foreign(const struct lvs_ctx *x, struct lvs_conn *cp, const struct lvs_segment *s)
+{
+	const struct lvs_segment reopen = lvs_segment_reopen(s);
+
+	/* Tracking must accept two SYN-ACKs with different numbers. */
+	lvs_nfct_loosen(x->skb);
+	/* The server lives, so the repeated SYN is no reason for a retry. */
+	WRITE_ONCE(cp->lastuse, (u32)jiffies);
+	lvs_segment_refuse(x);
+	if (!(s->flags & LVS_TCP_SYN))
+		lvs_segment_answer(x, &reopen);
+	else if (!lvs_retry_repeat_syn(cp))
+		lvs_fullnat_tickle(cp);		/* Linux then repeats its SYN at once */
+}
+
+/* False: drop the segment. */
+static noinline bool lvs_fullnat_gate_reply(const struct lvs_ctx *x, struct lvs_conn *cp)
+{
+	enum lvs_gate_reply what;
 	struct lvs_segment s;
 
-	if (lvs_segment_read(x->skb, x->pkt.l4, x->pkt.end, &s) && s.flags & LVS_TCP_ACK &&
-	    s.ack - READ_ONCE(lvs_conn_proxy(cp)->server_isn) - 1 < FIRST_DATA)
-		lvs_conn_clear_ack_due(cp);
+	if (!lvs_segment_read(x->skb, x->pkt.l4, x->pkt.end, &s))
+		return false;
+	spin_lock(&cp->lock);
+	what = lvs_gate_reply(lvs_conn_gate(cp), &s, cp->flags & LVS_CONN_PROXY ? lvs_conn_proxy(cp)->len : 0);
+	lvs_fullnat_update_gated(cp);
+	spin_unlock(&cp->lock);
+	if (what == LVS_GATE_FOREIGN)
+		lvs_fullnat_end_foreign(x, cp, &s);
+	else if (what == LVS_GATE_TICKLE)
+		lvs_fullnat_tickle(cp);
+	return what == LVS_GATE_PASS;
 }
 
 /* ------------------------------------------------------------ the request -- */
@@ -86,7 +144,7 @@ static void lvs_fullnat_check_ack(const struct lvs_ctx *x, struct lvs_conn *cp)
 /* Sends lvs_proxy_segment() for the client's segment @s.  A failure is like packet loss. */
 static void lvs_fullnat_send_own(struct lvs_ctx *x, const struct lvs_conn *cp, const struct lvs_segment *s, struct dst_entry *dst)
 {
-	const struct lvs_segment own = lvs_proxy_segment(lvs_conn_proxy(cp), s);
+	const struct lvs_segment own = lvs_proxy_segment(lvs_conn_proxy(cp), lvs_conn_gate(cp), s);
 	u8 header[LVS_PROXY_LONGEST];
 	struct sk_buff *skb;
 
@@ -116,18 +174,19 @@ unsigned int lvs_fullnat_request(struct lvs_ctx *x, struct lvs_conn *cp)
 	struct dst_entry *dst;
 	struct lvs_segment s;
 
+	if (flags & LVS_CONN_GATED && !lvs_fullnat_gate_request(x, cp))
+		return NF_DROP;
+	if (flags & LVS_CONN_QUERY)
+		lvs_fullnat_count_datagram(cp, LVS_DIR_IN);
 	if (lvs_fullnat_header_cares(x, flags)) {
 		if (!lvs_segment_read(x->skb, x->pkt.l4, x->pkt.end, &s))
 			return NF_DROP;
-		what = lvs_proxy_request(lvs_conn_proxy(cp), &s, flags & LVS_CONN_HEADER_DUE, (u32)jiffies);
+		what = lvs_proxy_request(lvs_conn_proxy(cp), lvs_conn_gate(cp), &s, flags & LVS_CONN_HEADER_DUE, (u32)jiffies);
 		if (what == LVS_PROXY_DROP)
 			return NF_DROP;
 	}
-	if (!x->begun) {
-		if (flags & LVS_CONN_ACK_DUE)
-			lvs_fullnat_check_ack(x, cp);
+	if (!x->begun)
 		lvs_conn_packet(x, cp, LVS_DIR_IN);
-	}
 	dst = lvs_route_dest(cp->dest, NULL);
 	if (unlikely(!dst))
 		return lvs_no_route(x);
@@ -151,13 +210,13 @@ unsigned int lvs_fullnat_request(struct lvs_ctx *x, struct lvs_conn *cp)
 /* Hides from the client that the server still waits for the PROXY header.  False: drop the segment. */
 static bool lvs_fullnat_header_reply(struct lvs_ctx *x, struct lvs_conn *cp, u32 flags)
 {
-	struct lvs_proxy *proxy = lvs_conn_proxy(cp);
+	const struct lvs_gate *gate = lvs_conn_gate(cp);
 	struct lvs_segment s;
 	struct tcphdr *tcp;
 
 	if (!lvs_segment_read(x->skb, x->pkt.l4, x->pkt.end, &s))
 		return false;
-	switch (lvs_proxy_reply(proxy, &s, flags & LVS_CONN_HEADER_DUE)) {
+	switch (lvs_proxy_reply(lvs_conn_proxy(cp), gate, &s, flags & LVS_CONN_HEADER_DUE)) {
 	case LVS_PROXY_UNRELATED:
 		break;
 	case LVS_PROXY_ARRIVED:
@@ -172,44 +231,55 @@ static bool lvs_fullnat_header_reply(struct lvs_ctx *x, struct lvs_conn *cp, u32
 		if (!lvs_writable(x->skb, x->pkt.l4 + LVS_TCP_HEADER))
 			return false;
 		tcp = (struct tcphdr *)(x->skb->data + x->pkt.l4);
-		inet_proto_csum_replace4(&tcp->check, x->skb, tcp->ack_seq, htonl(proxy->isn + 1), false);
-		tcp->ack_seq = htonl(proxy->isn + 1);
+		inet_proto_csum_replace4(&tcp->check, x->skb, tcp->ack_seq, htonl(gate->seq + 1), false);
+		tcp->ack_seq = htonl(gate->seq + 1);
 		break;
 	}
 	return true;
 }
 
-/*
- * The server may still have an earlier connection with this port, usually in TIME_WAIT.  Then it answers the SYN with
- * an ACK.  The client resets that connection and repeats its SYN, which must get the same port.  So this ACK must not
- * change the state.
- */
-static bool lvs_fullnat_is_of_earlier(const struct lvs_ctx *x, const struct lvs_conn *cp)
+/* Clears DF of an IPv4 packet, and gives it an identification for its fragments.  False: there is no memory. */
+static noinline bool lvs_fullnat_allow_fragments(const struct lvs_ctx *x)
 {
-	return cp->proto == IPPROTO_TCP && READ_ONCE(cp->state) == LVS_TCP_SYN_RECV &&
-	       !(lvs_tcp_flags(x->skb, x->pkt.l4) & (LVS_TCP_SYN | LVS_TCP_RST));
+	struct sk_buff *skb = x->skb;
+	struct iphdr *ip;
+
+	if (skb_unclone(skb, GFP_ATOMIC) || !lvs_writable(skb, x->pkt.l4))
+		return false;
+	ip = (struct iphdr *)(skb->data + x->pkt.l3);
+	ip->frag_off &= ~htons(IP_DF);
+	__ip_select_ident(x->ns->net, ip, skb_shinfo(skb)->gso_segs ?: 1);
+	ip_send_check(ip);
+	skb_shinfo(skb)->gso_type &= ~SKB_GSO_TCP_FIXEDID;
+	IPCB(skb)->flags &= ~IPSKB_FRAG_PMTU;
+	return true;
 }
 
 static unsigned int lvs_fullnat_reply_by(struct lvs_ctx *x, struct lvs_conn *cp, struct dst_entry *dst)
 {
 	u32 flags = READ_ONCE(cp->flags);
 
+	if (flags & LVS_CONN_GATED && !lvs_fullnat_gate_reply(x, cp))
+		return NF_DROP;
+	if (lvs_fullnat_is_narrow(cp, dst) && !lvs_fullnat_allow_fragments(x))
+		return NF_DROP;
 	if (unlikely(!lvs_fullnat_may_leave(x, dst)))
 		return NF_DROP;
 	if (lvs_fullnat_header_cares(x, flags) && !lvs_fullnat_header_reply(x, cp, flags))
 		return NF_DROP;
 	if (flags & LVS_CONN_LATE ? !lvs_late_reply(x, cp) : flags & LVS_CONN_UNANSWERED && lvs_retry_reset(x, cp))
 		return NF_DROP;
-	if (flags & LVS_CONN_ACK_DUE)
-		lvs_fullnat_note_syn(x, cp);
+	if (flags & LVS_CONN_QUERY)
+		lvs_fullnat_count_datagram(cp, LVS_DIR_OUT);
 	lvs_count_out(cp->dest, x->skb->len);
 	if (unlikely(!lvs_rewrite_skb(x->skb, &x->pkt, lvs_conn_addr(cp, LVS_VIRTUAL), cp->vport, lvs_delta_invert(cp->in), true)))
 		return NF_DROP;
 	lvs_rewrite_client(x->skb, &x->pkt, cp->af, cp, true);
 	x->idle = (u32)jiffies - READ_ONCE(cp->lastuse);
 	lvs_nfct_alter_reply(x->skb, cp);
-	if (likely(!(flags & LVS_CONN_UNANSWERED && lvs_fullnat_is_of_earlier(x, cp))))
-		lvs_conn_packet(x, cp, LVS_DIR_OUT);
+	if (cp->proto == IPPROTO_TCP && !(READ_ONCE(cp->flags) & (LVS_CONN_GATED | LVS_CONN_HEADER_DUE)))
+		lvs_conn_follow(cp, (const struct tcphdr *)(x->skb->data + x->pkt.l4));
+	lvs_conn_packet(x, cp, LVS_DIR_OUT);
 	return lvs_fullnat_send(x, cp, LVS_DIR_OUT, dst);
 }
 

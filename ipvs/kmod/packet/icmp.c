@@ -123,9 +123,18 @@ static bool lvs_icmp_hide_header(struct lvs_ctx *x, const struct lvs_quote *q, c
 	if (skb_ensure_writable(x->skb, q->pkt.l4 + 8))
 		return false;
 	seq = x->skb->data + q->pkt.l4 + 4;
-	if (lvs_proxy_covers(lvs_conn_proxy(cp), lvs_get32(seq)))
-		lvs_put32(seq, lvs_conn_proxy(cp)->isn);
+	if (lvs_proxy_covers(lvs_conn_proxy(cp), lvs_conn_gate(cp), lvs_get32(seq)))
+		lvs_put32(seq, lvs_conn_gate(cp)->seq);
 	return true;
+}
+
+/* The error may quote the data of the client that had the port before. */
+static bool lvs_icmp_passes_gate(const struct lvs_ctx *x, const struct lvs_quote *q, const struct lvs_conn *cp)
+{
+	u8 copy[4];
+	const u8 *seq = lvs_peek(x->skb, q->pkt.l4 + 4, sizeof(copy), copy);
+
+	return seq && lvs_gate_covers(lvs_conn_gate(cp), lvs_get32(seq));
 }
 
 static unsigned int lvs_icmp_back_fullnat(struct lvs_ctx *x, const struct lvs_quote *q, struct lvs_conn *cp)
@@ -140,6 +149,8 @@ static unsigned int lvs_icmp_back_fullnat(struct lvs_ctx *x, const struct lvs_qu
 			lvs_late_unreachable(x, &q->pkt, cp);
 		return NF_DROP;
 	}
+	if (flags & LVS_CONN_GATED && !lvs_icmp_passes_gate(x, q, cp))
+		return NF_DROP;
 	if (!lvs_icmp_sum_ok(x) || (flags & LVS_CONN_HEADER_DUE && !lvs_icmp_hide_header(x, q, cp)))
 		return NF_DROP;
 	if ((lvs_is_unreachable(x, q) && lvs_retry_unreachable(x, q, cp)) || !lvs_icmp_rewrite(x, q, cp, false))
@@ -155,6 +166,39 @@ static bool lvs_is_too_big_error(const struct lvs_ctx *x, const struct lvs_quote
 	if (x->pkt.af == AF_INET)
 		return q->type == ICMP_DEST_UNREACH && q->code == ICMP_FRAG_NEEDED;
 	return q->type == ICMPV6_PKT_TOOBIG;
+}
+
+static u32 lvs_quoted_mtu(struct lvs_ctx *x, const struct lvs_quote *q)
+{
+	u8 copy[8];
+	const u8 *h = lvs_peek(x->skb, q->icmp, sizeof(copy), copy);
+
+	if (!h)
+		return 0;
+	if (x->pkt.af == AF_INET)
+		return (u32)h[6] << 8 | h[7];
+	return (u32)h[4] << 24 | (u32)h[5] << 16 | (u32)h[6] << 8 | h[7];
+}
+
+/* Gives the kernel the path MTU for the quoted header at @l3.  False: the header is not whole. */
+static bool lvs_update_pmtu(struct lvs_ctx *x, u32 l3, u32 mtu)
+{
+	struct net *net = x->ns->net;
+	struct sk_buff *skb = x->skb;
+	bool v4 = x->pkt.af == AF_INET;
+
+	if (!pskb_may_pull(skb, l3 + (v4 ? sizeof(struct iphdr) : sizeof(struct ipv6hdr))))
+		return false;
+	/* The kernel reads the destination from the header at skb->data. */
+	__skb_pull(skb, l3);
+	if (v4)
+		ipv4_update_pmtu(skb, net, mtu, 0, 0);
+#if IS_ENABLED(CONFIG_IPV6)
+	else
+		ip6_update_pmtu(skb, net, htonl(mtu), 0, 0, sock_net_uid(net, NULL));
+#endif
+	__skb_push(skb, l3);
+	return true;
 }
 
 /*
@@ -200,6 +244,11 @@ static unsigned int lvs_icmp_on(struct lvs_ctx *x, const struct lvs_quote *q,
 	if (!lvs_icmp_sum_ok(x))
 		return NF_DROP;
 	lvs_count_in(cp->dest, x->skb->len);
+	if (READ_ONCE(cp->flags) & LVS_CONN_FULLNAT && lvs_is_too_big_error(x, q) && lvs_fullnat_hides_mtu(lvs_quoted_mtu(x, q))) {
+		WRITE_ONCE(cp->is_narrow, true);
+		lvs_update_pmtu(x, q->pkt.l3, lvs_quoted_mtu(x, q));
+		return NF_DROP;
+	}
 	dst = lvs_route_dest(cp->dest, NULL);
 	if (!dst)
 		return NF_DROP;
@@ -223,39 +272,14 @@ static unsigned int lvs_icmp_on(struct lvs_ctx *x, const struct lvs_quote *q,
 
 /* ------------------------------------------------------- the path of a tunnel -- */
 
-static u32 lvs_quoted_mtu(struct lvs_ctx *x, const struct lvs_quote *q)
-{
-	u8 copy[8];
-	const u8 *h = lvs_peek(x->skb, q->icmp, sizeof(copy), copy);
-
-	if (!h)
-		return 0;
-	if (x->pkt.af == AF_INET)
-		return (u32)h[6] << 8 | h[7];
-	return (u32)h[4] << 24 | (u32)h[5] << 16 | (u32)h[6] << 8 | h[7];
-}
-
 /* Updates the kernel's path MTU, and returns the MTU that the route has then. */
 static u32 lvs_learn_mtu(struct lvs_ctx *x, const struct lvs_quote *q, struct lvs_conn *cp,
 			 u32 mtu)
 {
-	struct net *net = x->ns->net;
-	struct sk_buff *skb = x->skb;
 	struct dst_entry *dst;
-	bool v4 = x->pkt.af == AF_INET;
-	u32 header = v4 ? sizeof(struct iphdr) : sizeof(struct ipv6hdr);
 
-	if (!pskb_may_pull(skb, q->outer_l3 + header))
+	if (!lvs_update_pmtu(x, q->outer_l3, mtu))
 		return mtu;
-	/* The kernel reads the destination from the header at skb->data. */
-	__skb_pull(skb, q->outer_l3);
-	if (v4)
-		ipv4_update_pmtu(skb, net, mtu, 0, 0);
-#if IS_ENABLED(CONFIG_IPV6)
-	else
-		ip6_update_pmtu(skb, net, htonl(mtu), 0, 0, sock_net_uid(net, NULL));
-#endif
-	__skb_push(skb, q->outer_l3);
 	lvs_dest_forget_route(cp->dest);
 	dst = lvs_route_dest(cp->dest, NULL);
 	return dst ? dst_mtu(dst) : mtu;

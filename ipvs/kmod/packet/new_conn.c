@@ -165,27 +165,51 @@ static int lvs_may_begin_fullnat(const struct lvs_ctx *x, const struct lvs_sourc
 	return -EADDRNOTAVAIL;
 }
 
+/*
+ * One-packet scheduling with full NAT needs an entry for the answers.  It has a hash of its own for each server, so a
+ * datagram finds it only after it was scheduled.  Sets x->hash, and returns the entry if there is one.
+ */
+static struct lvs_conn *lvs_one_packet_flow(struct lvs_ctx *x, const struct lvs_conn_spec *s)
+{
+	const u64 words[] = { x->hash, (unsigned long)s->dest };
+	struct lvs_conn *cp;
+
+	x->hash = lvs_hash_words(&x->ns->conns.key, words, ARRAY_SIZE(words)) & ~LVS_HASH_REPLY;
+	cp = lvs_conn_table_by_hash(&x->ns->conns, s, x->hash);
+	if (!cp)
+		return NULL;
+	if (!lvs_addr_is_local(x->ns->net, cp->af, lvs_conn_seen_addr(cp))) {
+		lvs_conn_kill(cp);
+		return NULL;
+	}
+	lvs_count_conn(s->dest);
+	return cp;
+}
+
 static noinline struct lvs_conn *lvs_begin_fullnat(struct lvs_ctx *x, struct lvs_service *svc, struct lvs_conn_spec *s,
 						   const struct lvs_sources *sources)
 {
 	struct lvs_segment syn = {};
 	int err = lvs_may_begin_fullnat(x, sources, &syn);
-	const struct lvs_proxy proxy = { .isn = syn.seq, .server_isn = get_random_u32(), .version = sources->proxy };
-	struct lvs_conn *cp;
+	const struct lvs_gate gate = lvs_gate_new(&syn);
+	struct lvs_conn *cp = ERR_PTR(err);
 
-	if (err) {
+	if (!err && s->flags & IP_VS_CONN_F_ONE_PACKET)
+		cp = lvs_one_packet_flow(x, s);
+	if (cp) {
 		if (s->control)
 			lvs_control_put(s->control);
-		return ERR_PTR(err);
+		return cp;
 	}
 	/* The server may just be getting another method. */
 	s->flags = (s->flags & (IP_VS_CONN_F_ONE_PACKET | IP_VS_CONN_F_NFCT)) | IP_VS_CONN_F_MASQ | LVS_CONN_FULLNAT;
-	if (s->proto == IPPROTO_TCP)
-		s->flags |= LVS_CONN_ACK_DUE | (proxy.version ? LVS_CONN_PROXY | LVS_CONN_HEADER_DUE : 0);
-	/* Each datagram gets another port, but conntrack would have one entry for all of them. */
+	if (s->proto == IPPROTO_TCP && sources->proxy)
+		s->flags |= LVS_CONN_PROXY | LVS_CONN_HEADER_DUE;
+	/* Each server gets a flow, but conntrack would have one entry for all of them. */
 	if (s->flags & IP_VS_CONN_F_ONE_PACKET)
 		s->flags &= ~IP_VS_CONN_F_NFCT;
-	s->proxy = &proxy;
+	s->proxy = sources->proxy;
+	s->gate = &gate;
 	s->helper = 0;
 	cp = lvs_source_conn_new(x->ns, s, sources->words, sources->n, x->hash);
 	if (IS_ERR(cp))
@@ -193,12 +217,9 @@ static noinline struct lvs_conn *lvs_begin_fullnat(struct lvs_ctx *x, struct lvs
 	lvs_count_conn(s->dest);
 	lvs_conn_packet(x, cp, LVS_DIR_IN);
 	lvs_retry_begin(x, cp, svc);
-	/* One-packet scheduling: the answer finds the connection, but the next datagram does not.  Nothing remembers which
-	 * servers have refused the datagram, so it is not sent again. */
-	if (s->flags & IP_VS_CONN_F_ONE_PACKET) {
+	/* Nothing remembers which servers have refused such a datagram, so it is not sent again. */
+	if (s->flags & IP_VS_CONN_F_ONE_PACKET)
 		cp->flags |= LVS_CONN_PINNED;
-		x->hash = get_random_u32() & ~LVS_HASH_REPLY;
-	}
 	return lvs_publish_here(x, cp);
 }
 
@@ -223,7 +244,7 @@ static struct lvs_conn *lvs_begin(struct lvs_ctx *x, struct lvs_service *svc,
 		s.flags &= ~LVS_CONN_YOUNG;
 	/* UDP has only one state. */
 	if (x->pkt.proto == IPPROTO_UDP && !x->quoted)
-		s.timeout = READ_ONCE(x->ns->timeout[LVS_ROW_UDP][LVS_UDP_NORMAL]);
+		s.timeout = lvs_state_timeout(x->ns, dest, IPPROTO_UDP, LVS_UDP_NORMAL);
 	if (unlikely(sources))
 		return lvs_begin_fullnat(x, svc, &s, sources);
 	cp = lvs_conn_new(x->ns, &s);

@@ -78,14 +78,17 @@ static bool lvs_is_reusable(const struct lvs_conn *cp, int mode)
 		READ_ONCE(cp->flags) & IP_VS_CONN_F_NOOUTPUT);
 }
 
-/* The PROXY header is tied to one sequence number.  A SYN with another one needs a new connection.  But it may be
- * forged, so it does not end an established one. */
-static bool lvs_needs_new_header(const struct lvs_ctx *x, const struct lvs_conn *cp)
+/* A shut gate and the PROXY header are tied to one sequence number.  A SYN with another one needs a new connection.  But
+ * it may be forged, so it does not end an established one. */
+static bool lvs_needs_new_gate(const struct lvs_ctx *x, const struct lvs_conn *cp)
 {
+	u32 flags = READ_ONCE(cp->flags);
 	struct lvs_segment s;
 
-	return READ_ONCE(cp->flags) & LVS_CONN_PROXY && READ_ONCE(cp->state) != LVS_TCP_ESTABLISHED &&
-	       lvs_segment_read(x->skb, x->pkt.l4, x->pkt.end, &s) && s.seq != lvs_conn_proxy(cp)->isn;
+	if (!(flags & LVS_CONN_FULLNAT) || READ_ONCE(cp->state) == LVS_TCP_ESTABLISHED)
+		return false;
+	return (flags & (LVS_CONN_GATED | LVS_CONN_PROXY) || lvs_conn_kind(cp) == LVS_WHEEL_CLOSED) &&
+	       lvs_segment_read(x->skb, x->pkt.l4, x->pkt.end, &s) && s.seq != READ_ONCE(lvs_conn_gate(cp)->seq);
 }
 
 enum lvs_keep { LVS_KEEP, LVS_RENEW, LVS_DROP, LVS_TAKEN };
@@ -111,7 +114,7 @@ static enum lvs_keep lvs_conn_outlived(struct lvs_ctx *x, const struct lvs_conn 
 		return LVS_KEEP;
 	if (dest && READ_ONCE(c->expire_nodest_conn) && !READ_ONCE(dest->server.weight) && !related)
 		return LVS_RENEW;
-	return lvs_is_reusable(cp, READ_ONCE(c->conn_reuse_mode)) || lvs_needs_new_header(x, cp) ? LVS_RENEW : LVS_KEEP;
+	return lvs_is_reusable(cp, READ_ONCE(c->conn_reuse_mode)) || lvs_needs_new_gate(x, cp) ? LVS_RENEW : LVS_KEEP;
 }
 
 /* False: @cp is unconfirmed, and this packet cannot belong to it.  A record never decides where a new

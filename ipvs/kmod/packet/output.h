@@ -22,6 +22,18 @@ static __always_inline bool lvs_too_big(struct lvs_ctx *x, u32 mtu, bool df_matt
 	return unlikely(x->skb->len > mtu) && lvs_too_big_slow(x, mtu, df_matters);
 }
 
+/* With full NAT, a server has one path MTU for all clients.  So it learns none that is too small for IPv6 and QUIC. */
+static inline bool lvs_fullnat_hides_mtu(u32 mtu)
+{
+	return unlikely(mtu < IPV6_MIN_MTU);
+}
+
+/* Does the client of @cp, to which @dst leads, have such an MTU?  With policy routing, @dst may not have learnt it. */
+static inline bool lvs_fullnat_is_narrow(const struct lvs_conn *cp, const struct dst_entry *dst)
+{
+	return cp->af == AF_INET && (READ_ONCE(cp->is_narrow) || lvs_fullnat_hides_mtu(dst_mtu(dst)));
+}
+
 /* Returns a verdict. */
 unsigned int lvs_send(struct lvs_ctx *x, struct dst_entry *dst);
 /* Gives a translated packet to this host; @dst is the route to its new destination.  Returns a verdict. */

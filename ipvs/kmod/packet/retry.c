@@ -85,7 +85,7 @@ void lvs_retry_begin(const struct lvs_ctx *x, struct lvs_conn *cp, const struct 
 	if (x->quoted || cp->proto != IPPROTO_TCP)
 		return;
 	cp->flags |= lvs_syn_flags(x);
-	if (!(cp->flags & LVS_CONN_PINNED) && lvs_retries(x->ns, svc))
+	if (!(cp->flags & LVS_CONN_PINNED) && (lvs_retries(x->ns, svc) || cp->flags & LVS_CONN_FULLNAT))
 		lvs_store_syn(x);
 }
 
@@ -134,6 +134,14 @@ static bool lvs_receive_syn(struct lvs_netns *ns, const struct lvs_opening *o, u
 	}
 	lvs_receive(skb, dev, af);
 	return true;
+}
+
+bool lvs_retry_repeat_syn(const struct lvs_conn *cp)
+{
+	struct lvs_opening o;
+
+	return lvs_syn_store_get(cp->ns->syn_store, cp->node.hash, (u32)jiffies, &o) && o.syn.len &&
+	       o.syn.seq == lvs_conn_gate(cp)->seq && lvs_receive_syn(cp->ns, &o, cp->af);
 }
 
 /* Receives the same packet again, so that conntrack sees it as a new one.  It must have an entry.

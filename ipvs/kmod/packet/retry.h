@@ -14,6 +14,8 @@ void lvs_retry_begin(const struct lvs_ctx *x, struct lvs_conn *cp, const struct 
 /* @cp stays for @x's packet.  If @cp is closing and the packet is a SYN, the client has used its port again: the new
  * connection may be retried like any other. */
 void lvs_retry_reopen(const struct lvs_ctx *x, struct lvs_conn *cp);
+/* Full NAT: the server of @cp gets the stored SYN again.  False: none is stored. */
+bool lvs_retry_repeat_syn(const struct lvs_conn *cp);
 /* The client of @cp has sent another packet.  Must the connection go to another server? */
 enum lvs_retry {
 	LVS_RETRY_NO,

@@ -3,6 +3,7 @@
 #include <net/ip6_checksum.h>
 #include <net/netfilter/nf_conntrack.h>
 
+#include "packet/hooks.h"
 #include "packet/segment.h"
 #include "table/route.h"
 
@@ -66,13 +67,34 @@ void lvs_segment_send(struct net *net, u8 af, struct sk_buff *skb)
 		ip6_local_out(net, NULL, skb);
 }
 
+void lvs_segment_output(struct net *net, const struct lvs_pkt *ends, const struct lvs_segment *s, bool is_tracked)
+{
+	struct dst_entry *dst = lvs_route_from(net, ends->af, IPPROTO_TCP, ends->saddr.ip6, ends->sport, ends->daddr.ip6, ends->dport, 0);
+	struct sk_buff *skb = dst ? lvs_segment_skb(ends->af, ends->saddr.ip6, ends->sport, ends->daddr.ip6, ends->dport, s, NULL) : NULL;
+
+	if (!skb) {
+		dst_release(dst);
+		return;
+	}
+	if (is_tracked)
+		nf_reset_ct(skb);
+	skb_dst_set(skb, dst);
+	lvs_segment_send(net, ends->af, skb);
+}
+
+void lvs_segment_answer(const struct lvs_ctx *x, const struct lvs_segment *s)
+{
+	const struct lvs_pkt *p = &x->pkt;
+	const struct lvs_pkt back = { .af = p->af, .saddr = p->daddr, .sport = p->dport, .daddr = p->saddr, .dport = p->sport };
+
+	lvs_segment_output(x->ns->net, &back, s, false);
+}
+
 /* RFC 9293, 3.10.7.1 */
 void lvs_segment_refuse(const struct lvs_ctx *x)
 {
 	const struct lvs_pkt *p = &x->pkt;
 	struct lvs_segment s, reset = { .flags = LVS_TCP_RST };
-	struct dst_entry *dst;
-	struct sk_buff *skb;
 
 	if (!lvs_segment_read(x->skb, p->l4, p->end, &s) || s.flags & LVS_TCP_RST)
 		return;
@@ -82,12 +104,5 @@ void lvs_segment_refuse(const struct lvs_ctx *x)
 		reset.flags |= LVS_TCP_ACK;
 		reset.ack = s.seq + s.len + !!(s.flags & LVS_TCP_SYN);
 	}
-	dst = lvs_route_from(x->ns->net, p->af, IPPROTO_TCP, p->daddr.ip6, p->dport, p->saddr.ip6, p->sport, 0);
-	skb = dst ? lvs_segment_skb(p->af, p->daddr.ip6, p->dport, p->saddr.ip6, p->sport, &reset, NULL) : NULL;
-	if (!skb) {
-		dst_release(dst);
-		return;
-	}
-	skb_dst_set(skb, dst);
-	lvs_segment_send(x->ns->net, p->af, skb);
+	lvs_segment_answer(x, &reset);
 }

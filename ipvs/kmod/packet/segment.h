@@ -11,6 +11,8 @@ struct sk_buff *lvs_segment_skb(u8 af, const __be32 *from, __be16 sport, const _
 				const struct lvs_segment *s, const u8 *data);
 /* Sends such a packet.  It must have a route. */
 void lvs_segment_send(struct net *net, u8 af, struct sk_buff *skb);
+/* Answers the segment of @x with @s, which has no data. */
+void lvs_segment_answer(const struct lvs_ctx *x, const struct lvs_segment *s);
 /* Answers the segment of @x as a closed port does. */
 void lvs_segment_refuse(const struct lvs_ctx *x);
 

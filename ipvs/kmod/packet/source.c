@@ -7,13 +7,14 @@
 #include "conn/conn.h"
 #include "conn/create.h"
 #include "conn/nfct.h"
+#include "conn/udp_ports.h"
 #include "packet/source.h"
 #include "table/route.h"
 #include "table/service.h"
 
 enum {
 	LVS_SOURCE_TRIES = 16,		/* ports, for each address and each way to find one */
-	LVS_SOURCE_GRACE = HZ / 4,	/* a connection keeps its port so long after a packet: an answer may be on its way */
+	LVS_SOURCE_GRACE = HZ / 4,	/* TCP keeps a spare port so long after a packet: an answer may be on its way */
 };
 
 struct lvs_port_pool *lvs_source_pool(const struct lvs_conn *cp, const __be32 *source)
@@ -65,7 +66,7 @@ static bool lvs_source_use(struct lvs_conn *cp, struct lvs_port_pool *pool, u16 
 {
 	if (likely(!lvs_source_is_in_use(cp, pool, port) && !lvs_source_is_tracked(cp, &pool->key, port)))
 		return lvs_conn_set_source(cp, pool, port);
-	lvs_port_release(pool, port, true);
+	lvs_port_pass_over(pool, port);
 	return false;
 }
 
@@ -74,6 +75,8 @@ static bool lvs_source_take(struct lvs_conn *cp, struct lvs_port_pool *pool)
 	u32 tries;
 	u16 port;
 
+	if (cp->proto == IPPROTO_UDP && lvs_port_is_over_quota(pool, lvs_udp_client(&cp->ns->conns, cp), lvs_port_share(&cp->ns->conns)))
+		return false;
 	for (tries = 0; tries < LVS_SOURCE_TRIES; tries++) {
 		port = lvs_port_take(pool, lvs_port_share(&cp->ns->conns));
 		if (!port)
@@ -103,13 +106,13 @@ static void lvs_source_evict(struct lvs_netns *ns, const struct lvs_port_pool *p
 }
 
 /* After a failover, idle connections may be unconfirmed.  So they give way last: if they fill the pool, a random port finds one. */
-static noinline bool lvs_source_reclaim(struct lvs_conn *cp, struct lvs_port_pool *pool)
+static noinline bool lvs_source_reclaim_tcp(struct lvs_conn *cp, struct lvs_port_pool *pool)
 {
 	u32 tries;
 	u16 port;
 
 	for (tries = 0; tries < 2 * LVS_SOURCE_TRIES; tries++) {
-		port = tries < LVS_SOURCE_TRIES ? lvs_port_next_spare(pool) : (u16)(LVS_PORT_FIRST + lvs_random_below(LVS_PORTS));
+		port = tries < LVS_SOURCE_TRIES ? lvs_port_next_spare(pool) : (u16)(LVS_PORT_FIRST + lvs_random_below(pool->size));
 		if (!port) {
 			tries = LVS_SOURCE_TRIES - 1;
 			continue;
@@ -118,6 +121,20 @@ static noinline bool lvs_source_reclaim(struct lvs_conn *cp, struct lvs_port_poo
 		if (lvs_port_claim(pool, port, lvs_port_share(&cp->ns->conns)) && lvs_source_use(cp, pool, port))
 			return true;
 	}
+	return false;
+}
+
+static noinline bool lvs_source_reclaim_udp(struct lvs_conn *cp, struct lvs_port_pool *pool)
+{
+	enum { TRIES = 3 };		/* another CPU, or a socket, may take the port first */
+	struct lvs_conn_table *t = &cp->ns->conns;
+	struct lvs_conn *spare;
+	u32 i;
+
+	for (i = 0; i < TRIES && (spare = lvs_udp_find_spare(t, pool, lvs_udp_client(t, cp), (u32)jiffies)); i++)
+		if (lvs_conn_kill(spare) && lvs_port_take_if_free(pool, ntohs(spare->sport)) &&
+		    lvs_source_use(cp, pool, ntohs(spare->sport)))
+			return true;
 	return false;
 }
 
@@ -142,7 +159,7 @@ static int lvs_source_choose(struct lvs_conn *cp, const __be32 *sources, u32 n, 
 			full[n_full++] = pool;
 	}
 	for (i = 0; i < n_full; i++)
-		if (lvs_source_reclaim(cp, full[i]))
+		if (cp->proto == IPPROTO_UDP ? lvs_source_reclaim_udp(cp, full[i]) : lvs_source_reclaim_tcp(cp, full[i]))
 			return 0;
 	return n_full ? -EADDRINUSE : err;
 }
@@ -173,7 +190,9 @@ struct lvs_conn *lvs_source_clash(struct lvs_ctx *x)
 {
 	const struct lvs_pkt *p = &x->pkt;
 	const struct lvs_conn *other;
+	struct lvs_segment syn = {};
 	struct lvs_conn_spec s;
+	struct lvs_gate gate;
 	struct lvs_conn *cp;
 
 	if (p->proto == IPPROTO_TCP && (lvs_tcp_flags(x->skb, p->l4) & (LVS_TCP_SYN | LVS_TCP_ACK)) != LVS_TCP_SYN)
@@ -181,9 +200,12 @@ struct lvs_conn *lvs_source_clash(struct lvs_ctx *x)
 	other = lvs_conn_find_out(x->ns, p->af, p->proto, p->daddr.ip6, p->dport, p->saddr.ip6, p->sport);
 	if (likely(!other) || !(READ_ONCE(other->flags) & LVS_CONN_FULLNAT))
 		return NULL;
+	if (p->proto == IPPROTO_TCP && !lvs_segment_read(x->skb, p->l4, p->end, &syn))
+		return ERR_PTR(-EINVAL);
+	gate = lvs_gate_new(&syn);
 	s = (struct lvs_conn_spec){
 		.af = p->af, .proto = p->proto, .cport = p->sport, .vport = p->dport, .dport = p->dport,
-		.caddr = p->saddr.ip6, .vaddr = p->daddr.ip6, .dest = other->dest, .timeout = 3 * HZ,
+		.caddr = p->saddr.ip6, .vaddr = p->daddr.ip6, .dest = other->dest, .timeout = 3 * HZ, .gate = &gate,
 		.flags = IP_VS_CONN_F_MASQ | LVS_CONN_FULLNAT | LVS_CONN_RELATED | lvs_nfct_wanted(x->ns),
 	};
 	cp = lvs_source_conn_new(x->ns, &s, p->saddr.ip6, 1, 0);

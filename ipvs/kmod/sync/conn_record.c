@@ -39,11 +39,12 @@ static void lvs_record_source(struct lvs_sync_record *r, const struct lvs_conn *
 	u32 flags = READ_ONCE(cp->flags);
 
 	r->source = (struct lvs_sync_source){ .addr = lvs_fullnat(cp)->pool->key.source, .port = cp->sport };
+	if (cp->proto == IPPROTO_TCP)
+		r->source.seq = READ_ONCE(lvs_conn_gate(cp)->seq);
 	if (!(flags & LVS_CONN_PROXY))
 		return;
 	r->source.proxy = lvs_conn_proxy(cp)->version;
 	r->source.is_due = flags & LVS_CONN_HEADER_DUE;
-	r->source.isn = lvs_conn_proxy(cp)->isn;
 }
 
 void lvs_record_fill(struct lvs_sync_record *r, const struct lvs_conn *cp)

@@ -26,8 +26,7 @@ static __always_inline void lvs_record_fill_short(struct lvs_sync_record *r, con
 	r->vport = cp->vport;
 	r->dport = cp->dport;
 	r->fwmark = cp->dest->svc_key.fwmark;
-	/* The margin covers the time until the next record. */
-	r->timeout = (timeout + timeout / LVS_SYNC_REFRESHES) / HZ + 1;
+	r->timeout = (timeout + lvs_sync_margin(timeout)) / HZ;
 	r->idle = 0;
 	r->caddr.ip = cp->caddr;
 	r->vaddr.ip = cp->vaddr;

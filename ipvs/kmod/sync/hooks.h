@@ -17,6 +17,8 @@ void lvs_sync_used(struct lvs_conn *cp);
 void lvs_sync_template_used(struct lvs_conn *tmpl);
 /* A helper has changed the length of a reply, which has not left yet. */
 void lvs_sync_seqadj_changed(struct lvs_conn *cp);
+/* The gate of full NAT has another number. */
+void lvs_sync_gate_moved(struct lvs_conn *cp);
 static __always_inline bool lvs_sync_is_master(const struct lvs_netns *ns)
 {
 	return unlikely(rcu_access_pointer(ns->sync[LVS_SYNC_MASTER]));

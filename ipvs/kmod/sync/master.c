@@ -12,7 +12,6 @@
 #include "sync/wire.h"
 
 enum {
-	LVS_SYNC_STAMP_SHIFT = 8,	/* cp->synced_at counts 256 jiffies, and 0 means never */
 	LVS_SYNC_RESEND_PACKETS = 16,	/* after this many packets, resend the record in case it was lost */
 };
 
@@ -64,11 +63,6 @@ static noinline void lvs_sync_put(struct lvs_sync *s, const struct lvs_conn *cp)
 }
 
 /* ----------------------------------------------------------------- telling -- */
-
-static u16 lvs_sync_stamp(void)
-{
-	return (u16)(jiffies >> LVS_SYNC_STAMP_SHIFT) ?: 1;
-}
 
 static bool lvs_sync_is_due(const struct lvs_netns *ns, const struct lvs_conn *cp)
 {
@@ -156,6 +150,11 @@ void lvs_sync_seqadj_changed(struct lvs_conn *cp)
 	/* This makes all earlier records older than this one. */
 	WRITE_ONCE(cp->lastuse, (u32)jiffies);
 	lvs_sync_conn_and_template(cp->ns, cp, true);
+}
+
+void lvs_sync_gate_moved(struct lvs_conn *cp)
+{
+	lvs_sync_conn_and_template(cp->ns, cp, false);
 }
 
 /* ----------------------------------------------------------------- sending -- */

@@ -5,6 +5,7 @@
 #include <net/ip6_route.h>
 #include <net/udp.h>
 
+#include "conn/udp_ports.h"
 #include "sync/conn_record.h"
 #include "sync/peer_send.h"
 #include "sync/record.h"
@@ -274,7 +275,7 @@ void lvs_peers_send_opening(struct lvs_peers *g, const struct lvs_conn *cp)
 /* ------------------------------------------------------------------- sweeps -- */
 
 /* Also adds closed connections, because the peer may have missed their end.  False: the batch is full. */
-static bool lvs_bulk_add(const struct lvs_peer *peer, struct lvs_sync_batch *p, const struct lvs_conn *cp, u32 now)
+static bool lvs_bulk_add(const struct lvs_peer *peer, struct lvs_sync_batch *p, struct lvs_conn *cp, u32 now)
 {
 	u32 flags = READ_ONCE(cp->flags);
 	s32 idle = (s32)(now - READ_ONCE(cp->lastuse));
@@ -285,6 +286,12 @@ static bool lvs_bulk_add(const struct lvs_peer *peer, struct lvs_sync_batch *p, 
 		return true;
 	if (flags & LVS_CONN_FULLNAT && peer->stream.in.lacks_fullnat)
 		return true;
+	/* A query with a copy cannot give way.  So the peer gets only those whose answers it could give to another client. */
+	if (lvs_udp_is_query(cp) && (!lvs_udp_patience(cp, now) ||
+				     lvs_port_is_in_share(lvs_fullnat(cp)->pool, ntohs(cp->sport), lvs_port_share(&cp->ns->conns))))
+		return true;
+	if (flags & LVS_CONN_FULLNAT && lvs_conn_is_own(cp) && !READ_ONCE(cp->synced_at))
+		WRITE_ONCE(cp->synced_at, lvs_sync_stamp());
 	lvs_record_fill(&r, cp);
 	r.idle = jiffies_to_msecs((u32)max(idle, 0));
 	/* The timeout already includes the margin of the director that sent the record. */
@@ -308,7 +315,7 @@ static bool lvs_bulk_fill(struct lvs_peers *g, struct lvs_sync_batch *p, struct 
 {
 	struct lvs_htable_cursor *at = &peer->at;
 	u32 steps, len = 0, count = 0;
-	const struct lvs_conn *cp;
+	struct lvs_conn *cp;
 	u32 chain = at->bucket;
 	bool is_first = true;
 

@@ -17,6 +17,7 @@
 #include "helper/hooks.h"
 #include "helper/pe_key.h"
 #include "late/late.h"
+#include "packet/fullnat.h"
 #include "packet/source.h"
 #include "sync/receive.h"
 #include "sync/socket.h"
@@ -224,10 +225,10 @@ static noinline u32 lvs_rx_persistence(const struct lvs_dest *dest)
 static __always_inline u32 lvs_rx_timeout(const struct lvs_sync_record *r, const struct lvs_dest *dest)
 {
 	u32 own = unlikely(r->flags & IP_VS_CONN_F_TEMPLATE) ? lvs_rx_persistence(dest) :
-		  READ_ONCE(dest->ns->timeout[lvs_proto_row(r->proto)][r->state]);
+		  lvs_state_timeout(dest->ns, dest, r->proto, r->state);
 
 	return min_t(u32, (min_t(u32, r->timeout, LVS_MAX_TIMEOUT) ?: LVS_RX_TIMEOUT) * HZ,
-		     own + own / LVS_SYNC_REFRESHES + HZ);
+		     min_t(u32, own + lvs_sync_margin(own), S32_MAX));
 }
 
 static __always_inline struct lvs_conn_spec lvs_rx_spec(const struct lvs_sync_record *r)
@@ -339,16 +340,16 @@ static bool lvs_rx_set_source(const struct lvs_sync_rx *h, const struct lvs_sync
 static noinline struct lvs_conn *lvs_rx_make_fullnat(const struct lvs_sync_rx *h, const struct lvs_sync_record *r,
 						     struct lvs_dest *dest, u32 hash, u32 age)
 {
-	const struct lvs_proxy proxy = { .isn = r->source.isn, .version = r->source.proxy, .is_accepted = true,
-					 .is_open = r->state != LVS_TCP_SYN_RECV };
+	const struct lvs_gate gate = lvs_gate_of_record(r->source.seq, r->state);
 	struct lvs_conn_spec s = lvs_rx_spec(r);
 	struct lvs_conn *cp;
 
 	s.dest = dest;
 	s.flags |= IP_VS_CONN_F_MASQ | LVS_CONN_FULLNAT | (r->has_shift ? 0 : lvs_nfct_wanted(h->ns)) |
-		   (proxy.version ? LVS_CONN_PROXY : 0) | (r->source.is_due ? LVS_CONN_HEADER_DUE : 0);
+		   (r->source.proxy ? LVS_CONN_PROXY : 0) | (r->source.is_due ? LVS_CONN_HEADER_DUE : 0);
 	s.shift = r->has_shift ? &r->shift : NULL;
-	s.proxy = &proxy;
+	s.proxy = r->source.proxy;
+	s.gate = &gate;
 	cp = lvs_rx_new(h, r, &s, h->now - (age == LVS_NO_AGE ? 0 : age));
 	if (!cp)
 		return NULL;
@@ -367,7 +368,16 @@ static noinline bool lvs_rx_has_source(const struct lvs_conn *cp, const struct l
 		return false;
 	if (!(flags & LVS_CONN_PROXY))
 		return !r->source.proxy;
-	return lvs_conn_proxy(cp)->version == r->source.proxy && lvs_conn_proxy(cp)->isn == r->source.isn;
+	return lvs_conn_proxy(cp)->version == r->source.proxy;
+}
+
+/* Another director forwards @cp, so the gate must check the ends again when @cp comes here. */
+static noinline void lvs_rx_update_gate(struct lvs_conn *cp, const struct lvs_sync_record *r)
+{
+	if (READ_ONCE(lvs_conn_gate(cp)->stage) == LVS_GATE_OPEN && lvs_fullnat_is_here(cp))
+		return;
+	lvs_conn_shut_gate(cp, r->source.seq, r->state);
+	lvs_conn_set_header_due(cp, r->source.is_due);
 }
 
 static __always_inline bool lvs_rx_is_same(const struct lvs_conn *cp, const struct lvs_sync_record *r)
@@ -407,8 +417,8 @@ static __always_inline enum lvs_rx_result lvs_rx_apply(struct lvs_sync_rx *h, co
 		if (stale)
 			return LVS_RX_APPLIED;
 		if (likely(same)) {
-			if (unlikely(r->has_source) && !r->source.is_due)
-				lvs_conn_set_header_due(cp, false);
+			if (unlikely(r->has_source) && r->proto == IPPROTO_TCP)
+				lvs_rx_update_gate(cp, r);
 			lvs_conn_apply_state(cp, r->state, lvs_rx_timeout(r, cp->dest), lastuse);
 			return LVS_RX_APPLIED;
 		}

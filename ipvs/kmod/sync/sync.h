@@ -41,7 +41,7 @@ enum {
 	LVS_SYNC_PORT = 8848,
 	LVS_SYNC_RCVBUF = 4 << 20,	/* a master may send thousands of records in a tick */
 	LVS_RX_DATAGRAMS = 64,		/* datagrams in one run of the work item */
-	LVS_SYNC_REFRESHES = 8,		/* a connection in use is sent this often per timeout */
+	LVS_SYNC_STAMP_SHIFT = 8,	/* cp->synced_at counts 256 jiffies, and 0 means never */
 };
 
 struct lvs_sync_buf {
@@ -122,6 +122,11 @@ static __always_inline bool lvs_conn_is_syncable(const struct lvs_conn *cp)
 	enum { NOT = IP_VS_CONN_F_NO_CPORT | IP_VS_CONN_F_ONE_PACKET | LVS_CONN_INVALID | LVS_CONN_YOUNG };
 
 	return cp->dest && !(READ_ONCE(cp->flags) & NOT) && !lvs_conn_is_clash(cp) && cp->daf == cp->af;
+}
+
+static inline u16 lvs_sync_stamp(void)
+{
+	return (u16)(jiffies >> LVS_SYNC_STAMP_SHIFT) ?: 1;
 }
 
 /* Has this director forwarded packets of @cp? */

@@ -53,7 +53,7 @@ void lvs_put_source(u8 *to, const struct lvs_sync_record *r)
 	memcpy(to, &r->source.port, 2);
 	to[2] = r->source.proxy;
 	to[3] = r->source.is_due;
-	lvs_put32(to + 4, r->source.isn);
+	lvs_put32(to + 4, r->source.seq);
 	memcpy(to + LVS_SYNC_SOURCE, &r->source.addr, lvs_addr_size(r->af));
 }
 
@@ -165,7 +165,7 @@ void lvs_get_seq(struct lvs_seq *s, const u8 *from)
 
 void lvs_get_source(struct lvs_sync_record *r, const u8 *from)
 {
-	r->source = (struct lvs_sync_source){ .proxy = from[2], .is_due = from[3], .isn = lvs_get32(from + 4) };
+	r->source = (struct lvs_sync_source){ .proxy = from[2], .is_due = from[3], .seq = lvs_get32(from + 4) };
 	memcpy(&r->source.port, from, 2);
 	memcpy(&r->source.addr, from + LVS_SYNC_SOURCE, lvs_addr_size(r->af));
 }

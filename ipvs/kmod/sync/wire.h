@@ -11,7 +11,7 @@
  *   option   kind, length, so many octets.  Kinds with the bit 0x40 may be skipped.  Kind 0x20 is ours:
  *              the shift of late binding.  So the kernel's own IPVS skips such a record.  So is kind 0x21, for
  *              full NAT: source port (2), version of the PROXY header or 0 (1), 1 if the header is due (1), the
- *              client's first sequence number (4), source address.
+ *              client's first or a recent sequence number (4), source address.
  *
  * The word is 0 in a datagram with records.  If it is not 0, the kernel's own IPVS reads the datagram
  * as version 0 without connections, and ignores it.
@@ -39,9 +39,9 @@ enum {
 struct lvs_sync_source {
 	union nf_inet_addr addr;	/* unused bytes zero */
 	__be16 port;
-	u8 proxy;			/* version of the PROXY header, or 0; then the next two are 0 */
+	u8 proxy;			/* version of the PROXY header, or 0 */
 	bool is_due;
-	u32 isn;
+	u32 seq;			/* TCP: as in struct lvs_gate */
 };
 
 struct lvs_sync_record {

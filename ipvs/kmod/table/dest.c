@@ -344,6 +344,7 @@ static void lvs_dest_fill(struct lvs_dest *dest, const struct lvs_dest_cfg *cfg)
 	if (!lvs_dest_has_sources(dest, cfg))
 		lvs_dest_set_sources(dest, cfg);
 	WRITE_ONCE(dest->conn_flags, fwd);
+	WRITE_ONCE(dest->idle_timeout, cfg->idle_timeout * HZ);
 	WRITE_ONCE(dest->tun_type, cfg->tun_type);
 	WRITE_ONCE(dest->tun_port, cfg->tun_port);
 	WRITE_ONCE(dest->tun_flags, cfg->tun_flags);

@@ -153,9 +153,11 @@ struct lvs_netns {
 	bool expiring;			/* expire_work is queued or running */
 	u8 wheel_bits;
 	struct lvs_wheel *wheels;	/* 1 << wheel_bits of them, from the first service or daemon on */
+	struct lvs_wheel *lingering;	/* conn/linger.h; one more wheel in the same allocation */
 	struct lvs_syn_filter __rcu *syn_filter;	/* while there is a flood; conn/syn_filter.h */
 	struct lvs_pressure pressure;
 	u32 missing_before;		/* pressure.delayed and .cut_short, half a second ago */
+	u32 has_lost_address;		/* since the last lvs_conn_shut_gates() */
 	u32 pools_swept;		/* jiffies */
 	u32 flooded;			/* lvs_expire_now() when there was last a flood */
 	struct delayed_work expire_work;

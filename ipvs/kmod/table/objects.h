@@ -62,6 +62,7 @@ struct lvs_dest {
 	struct lvs_service __rcu *svc;	/* NULL in the trash */
 	struct lvs_netns *ns;
 	u32 conn_flags;			/* IP_VS_CONN_F_*: method, NOOUTPUT; READ_ONCE */
+	u32 idle_timeout;		/* jiffies; 0: the namespace's; READ_ONCE */
 	u32 u_threshold, l_threshold;
 	u8 tun_type;
 	u8 proto;			/* the service's protocol */
@@ -93,6 +94,16 @@ struct lvs_dest {
 static inline struct lvs_dest *lvs_dest_of(struct lvs_server *s)
 {
 	return container_of(s, struct lvs_dest, server);
+}
+
+/* The jiffies for which a connection to @dest may be idle in @state.  @dest may be NULL. */
+static __always_inline u32 lvs_state_timeout(const struct lvs_netns *ns, const struct lvs_dest *dest, u8 proto, u8 state)
+{
+	u32 own = likely(dest) ? READ_ONCE(dest->idle_timeout) : 0;
+
+	if (unlikely(own) && (proto == IPPROTO_UDP || state == (proto == IPPROTO_TCP ? LVS_TCP_ESTABLISHED : LVS_SCTP_ESTABLISHED)))
+		return own;
+	return READ_ONCE(ns->timeout[lvs_proto_row(proto)][state]);
 }
 
 /* Do retries apply to @svc?  @svc is NULL for a removed server. */

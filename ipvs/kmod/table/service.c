@@ -223,12 +223,13 @@ int lvs_wheels_alloc(struct lvs_netns *ns)
 
 	if (ns->wheels)
 		return 0;
-	due = kvcalloc(1U << bits, sizeof(*due), GFP_KERNEL_ACCOUNT);
+	due = kvcalloc((1U << bits) + 1, sizeof(*due), GFP_KERNEL_ACCOUNT);
 	if (!due)
 		return -ENOMEM;
-	for (i = 0; i < 1U << bits; i++)
+	for (i = 0; i <= 1U << bits; i++)
 		lvs_wheel_init(&due[i], 0);
 	ns->wheel_bits = bits;
+	ns->lingering = &due[1U << bits];
 	ns->wheels = due;
 	return 0;
 }

@@ -155,6 +155,9 @@
  * source.  With SET_PEERS, each director takes its ports from a share of its own; the shares follow from the set of
  * addresses, so a peer should stay in that set while it is unreachable.
  *
+ * Idle timeout.  A server of any method may have DEST_ATTR_IDLE_TIMEOUT in its nest, from 1 to 2,000,000 (else EINVAL).
+ * It replaces the namespace's timeout for UDP flows and for established connections, from their next packet on.
+ *
  * Every other command needs CAP_NET_ADMIN, as in IPVS; so do the groups.
  */
 #ifndef LVSD_IPVS_H
@@ -298,6 +301,7 @@ enum lvsd_ipvs_dest_attr {
 	LVSD_IPVS_DEST_ATTR_SOURCES = 32,	/* binary: 1 to LVSD_IPVS_MAX_SOURCES addresses of 4 or 16 octets */
 	LVSD_IPVS_DEST_ATTR_PROXY,		/* u32: the version of the PROXY protocol, 1 or 2 */
 	LVSD_IPVS_DEST_ATTR_NO_PORT,		/* u64, only in dumps: connections refused for lack of a port */
+	LVSD_IPVS_DEST_ATTR_IDLE_TIMEOUT,	/* u32: seconds */
 	LVSD_IPVS_DEST_ATTR_END,
 };
 

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Full NAT without packets: the pools of ports, the PROXY header on a network that loses segments, and the records. */
+/* Full NAT without packets: the pools of ports, the gate, the PROXY header on a network that loses segments, and the records. */
 #include "kernel_shim.h"
 
 #include <stdio.h>
 
 #include "conn/ports.c"
+#include "lib/gate.c"
 #include "lib/htable.c"
 #include "lib/proxy_header.c"
 #include "lib/state.c"
@@ -59,7 +60,7 @@ static void test_a_port_comes_back_after_all_others(void)
 	lvs_port_pools_sweep(&table, 0, true);
 }
 
-/* Every director can use all ports, but the first ones of two directors are never the same. */
+/* With TCP every director can use all ports, but the first ones of two directors are never the same. */
 static void test_shares(u8 proto, u16 others)
 {
 	static u8 owner[U16_MAX + 1], seen[U16_MAX + 1];
@@ -71,13 +72,15 @@ static void test_shares(u8 proto, u16 others)
 		struct lvs_port_pool *pool = pool_of(proto, 0);
 
 		memset(seen, 0, sizeof(seen));
-		for (i = 0; i < (share.rank == others / 2 ? LVS_PORTS : LVS_PORTS / (others + 1U)); i++) {
+		for (i = 0; i < (proto == IPPROTO_TCP && share.rank == others / 2 ? LVS_PORTS : LVS_PORTS / (others + 1U)); i++) {
 			u16 port = lvs_port_take(pool, share);
 
 			WANT(port >= LVS_PORT_FIRST && !seen[port]++);
 			WANT(i >= LVS_PORTS / (others + 1U) || !owner[port]++);
 		}
 		WANT(i < LVS_PORTS || !lvs_port_take(pool, share));
+		/* A share may have one more port. */
+		WANT(proto == IPPROTO_TCP || !lvs_port_take(pool, share) || !lvs_port_take(pool, share));
 		lvs_port_pools_sweep(&table, 0, true);
 	}
 }
@@ -156,6 +159,7 @@ static void test_the_text(void)
 enum { STREAM = 300 };
 
 struct history {
+	struct lvs_gate g;
 	struct lvs_proxy p;
 	bool is_due, has_syn;
 	u32 now, loss;			/* percent */
@@ -174,23 +178,24 @@ static void client_sends(struct history *h, struct lvs_segment s);
 
 static void server_sends(struct history *h, u8 flags)
 {
-	struct lvs_segment s = { .flags = flags, .ack = h->first + h->have };
+	struct lvs_segment s = { .flags = flags, .seq = flags & LVS_TCP_SYN ? U32_MAX : 0, .ack = h->first + h->have };
 	enum lvs_proxy_reply what;
 
 	if (!arrives(h))
 		return;
-	what = lvs_proxy_reply(&h->p, &s, h->is_due);
+	WANT(lvs_gate_reply(&h->g, &s, h->p.len) == LVS_GATE_PASS);
+	what = lvs_proxy_reply(&h->p, &h->g, &s, h->is_due);
 	WANT(what != LVS_PROXY_FORGOTTEN && (what != LVS_PROXY_ARRIVED || h->have >= h->p.len));
 	h->is_due = what == LVS_PROXY_MISSING || (h->is_due && what != LVS_PROXY_ARRIVED);
 	if (what == LVS_PROXY_MISSING)
-		s.ack = h->p.isn + 1;
-	WANT(s.ack - h->p.isn - 1 <= STREAM);
+		s.ack = h->g.seq + 1;
+	WANT(s.ack - h->g.seq - 1 <= STREAM);
 	if (!arrives(h))
 		return;
-	h->acked = s.ack - h->p.isn - 1;
+	h->acked = s.ack - h->g.seq - 1;
 	h->is_open |= flags & LVS_TCP_SYN;
 	if (flags & LVS_TCP_SYN)
-		client_sends(h, (struct lvs_segment){ .flags = LVS_TCP_ACK, .seq = h->p.isn + 1 });
+		client_sends(h, (struct lvs_segment){ .flags = LVS_TCP_ACK, .seq = h->g.seq + 1 });
 }
 
 static void server_gets(struct history *h, struct lvs_segment s, char writer)
@@ -217,10 +222,12 @@ static void server_gets(struct history *h, struct lvs_segment s, char writer)
 
 static void client_sends(struct history *h, struct lvs_segment s)
 {
-	enum lvs_proxy_request what = arrives(h) ? lvs_proxy_request(&h->p, &s, h->is_due, h->now) : LVS_PROXY_DROP;
+	enum lvs_proxy_request what = LVS_PROXY_DROP;
 
+	if (arrives(h) && lvs_gate_request(&h->g, &s))
+		what = lvs_proxy_request(&h->p, &h->g, &s, h->is_due, h->now);
 	if (what == LVS_PROXY_REPLACE || what == LVS_PROXY_PRECEDE)
-		server_gets(h, lvs_proxy_segment(&h->p, &s), 'h');
+		server_gets(h, lvs_proxy_segment(&h->p, &h->g, &s), 'h');
 	if (what == LVS_PROXY_PASS || what == LVS_PROXY_PRECEDE)
 		server_gets(h, s, 'c');
 }
@@ -228,17 +235,17 @@ static void client_sends(struct history *h, struct lvs_segment s)
 /* Client and server repeat only what TCP repeats.  A hostile client also sends segments around the header. */
 static void run_history(bool is_hostile)
 {
-	struct history h = { .p = { .isn = below(2) ? any() : below(100), .len = (u8)(28 + below(77)) }, .is_due = true, .loss = below(40) };
+	struct history h = { .g.seq = below(2) ? any() : below(100), .p.len = (u8)(28 + below(77)), .is_due = true, .loss = below(40) };
 	u32 size = below(2) ? STREAM : 0, turns = 0, i;
 
 	for (; h.have < h.p.len || h.acked < size; h.now += HZ / 5) {
 		WANT(turns++ < 2000);
-		if (is_hostile && size && (h.is_open || !h.p.is_accepted))
-			client_sends(&h, (struct lvs_segment){ .flags = LVS_TCP_ACK, .seq = h.p.isn - below(200), .len = below(200) });
+		if (is_hostile && size && (h.is_open || h.g.stage == LVS_GATE_SYN_SENT))
+			client_sends(&h, (struct lvs_segment){ .flags = LVS_TCP_ACK, .seq = h.g.seq - below(200), .len = below(200) });
 		if (!h.is_open)
-			client_sends(&h, (struct lvs_segment){ .flags = LVS_TCP_SYN, .seq = h.p.isn, .len = below(2) * 50 });
+			client_sends(&h, (struct lvs_segment){ .flags = LVS_TCP_SYN, .seq = h.g.seq, .len = below(2) * 50 });
 		else if (h.acked < size)
-			client_sends(&h, (struct lvs_segment){ .flags = LVS_TCP_ACK, .seq = h.p.isn + 1 + h.acked, .len = min(size - h.acked, 100U) });
+			client_sends(&h, (struct lvs_segment){ .flags = LVS_TCP_ACK, .seq = h.g.seq + 1 + h.acked, .len = min(size - h.acked, 100U) });
 		else if (!h.have)
 			server_sends(&h, LVS_TCP_SYN | LVS_TCP_ACK);
 	}
@@ -248,31 +255,89 @@ static void run_history(bool is_hostile)
 
 static void test_answers_of_other_connections(void)
 {
-	struct lvs_proxy p = { .isn = any(), .len = 28 };
-	const struct lvs_segment ack = { .flags = LVS_TCP_ACK, .ack = p.isn + 1 + any() / 2 },
-				 other = { .flags = LVS_TCP_SYN | LVS_TCP_ACK, .ack = p.isn };
+	struct lvs_gate g = { .seq = any(), .stage = LVS_GATE_SYN_RECEIVED };
+	struct lvs_proxy p = { .len = 28 };
+	const struct lvs_segment ack = { .flags = LVS_TCP_ACK, .ack = g.seq + 1 + any() / 2 },
+				 other = { .flags = LVS_TCP_SYN | LVS_TCP_ACK, .ack = g.seq };
 
-	WANT(lvs_proxy_reply(&p, &ack, true) == LVS_PROXY_UNRELATED && lvs_proxy_reply(&p, &other, true) == LVS_PROXY_UNRELATED);
-	WANT(lvs_proxy_request(&p, &(struct lvs_segment){ .flags = LVS_TCP_ACK, .seq = p.isn + 1, .len = 9 }, true, 0) == LVS_PROXY_DROP);
-	p.is_accepted = true;
-	WANT(lvs_proxy_reply(&p, &other, false) == LVS_PROXY_FORGOTTEN);
-	WANT(lvs_proxy_reply(&p, &ack, true) == LVS_PROXY_UNRELATED);
+	WANT(lvs_proxy_reply(&p, &g, &ack, true) == LVS_PROXY_UNRELATED);
+	g.stage = LVS_GATE_OPEN;
+	WANT(lvs_proxy_reply(&p, &g, &other, false) == LVS_PROXY_FORGOTTEN);
 	/* After a failover the stream may be anywhere. */
-	WANT(lvs_proxy_request(&p, &(struct lvs_segment){ .flags = LVS_TCP_ACK, .seq = p.isn + 3000000000U, .len = 9 }, true, 0) ==
+	WANT(lvs_proxy_request(&p, &g, &(struct lvs_segment){ .flags = LVS_TCP_ACK, .seq = g.seq + 3000000000U, .len = 9 }, true, 0) ==
 	     LVS_PROXY_PASS);
-	WANT(lvs_proxy_reply(&p, &(struct lvs_segment){ .flags = LVS_TCP_ACK, .ack = p.isn + 3000000000U }, true) == LVS_PROXY_ARRIVED);
+	WANT(lvs_proxy_reply(&p, &g, &(struct lvs_segment){ .flags = LVS_TCP_ACK, .ack = g.seq + 3000000000U }, true) == LVS_PROXY_ARRIVED);
 }
 
 static void test_no_syn_follows_the_handshake(void)
 {
-	struct lvs_proxy p = { .isn = any(), .len = 28, .is_accepted = true };
-	const struct lvs_segment syn = { .flags = LVS_TCP_SYN, .seq = p.isn }, ack = { .flags = LVS_TCP_ACK, .seq = p.isn + 1 },
-				 other = { .flags = LVS_TCP_SYN, .seq = p.isn + 1 + below(U32_MAX / 2), .len = 9 };
+	struct lvs_gate g = { .seq = any(), .stage = LVS_GATE_SYN_RECEIVED };
+	struct lvs_proxy p = { .len = 28 };
+	const struct lvs_segment syn = { .flags = LVS_TCP_SYN, .seq = g.seq }, ack = { .flags = LVS_TCP_ACK, .seq = g.seq + 1, .ack = 1 },
+				 other = { .flags = LVS_TCP_SYN, .seq = g.seq + 1 + below(U32_MAX / 2), .len = 9 };
 
-	WANT(lvs_proxy_request(&p, &syn, true, 0) == LVS_PROXY_REPLACE && lvs_proxy_request(&p, &syn, false, 0) == LVS_PROXY_DROP);
-	WANT(lvs_proxy_request(&p, &ack, true, 0) == LVS_PROXY_REPLACE && lvs_proxy_request(&p, &syn, true, 0) == LVS_PROXY_DROP);
-	WANT(lvs_proxy_request(&p, &other, below(2), 0) == LVS_PROXY_REPLACE);
-	WANT(lvs_proxy_segment(&p, &other).flags == LVS_TCP_ACK && !lvs_proxy_segment(&p, &other).len);
+	WANT(lvs_proxy_request(&p, &g, &syn, true, 0) == LVS_PROXY_REPLACE && lvs_proxy_request(&p, &g, &syn, false, 0) == LVS_PROXY_DROP);
+	WANT(lvs_gate_request(&g, &ack));
+	WANT(lvs_proxy_request(&p, &g, &ack, true, 0) == LVS_PROXY_REPLACE && lvs_proxy_request(&p, &g, &syn, true, 0) == LVS_PROXY_DROP);
+	WANT(lvs_proxy_request(&p, &g, &other, below(2), 0) == LVS_PROXY_REPLACE);
+	WANT(lvs_proxy_segment(&p, &g, &other).flags == LVS_TCP_ACK && !lvs_proxy_segment(&p, &g, &other).len);
+}
+
+/* ---------------------------------------------------------------- the gate -- */
+
+static bool request(struct lvs_gate *g, u8 flags, u32 seq, u32 ack)
+{
+	return lvs_gate_request(g, &(struct lvs_segment){ .flags = flags, .seq = seq, .ack = ack });
+}
+
+static enum lvs_gate_reply reply(struct lvs_gate *g, u8 flags, u32 seq, u32 ack)
+{
+	return lvs_gate_reply(g, &(struct lvs_segment){ .flags = flags, .seq = seq, .ack = ack }, 0);
+}
+
+static u32 far_from(u32 seq)
+{
+	return seq + (1U << 26) + below(1U << 30);
+}
+
+static void test_only_the_handshake_passes(void)
+{
+	const u8 syn = LVS_TCP_SYN, ack = LVS_TCP_ACK;
+	u32 isn = any(), server = any(), resets = 0;
+	struct lvs_gate g = lvs_gate_new(&(struct lvs_segment){ .seq = isn });
+
+	for (u8 flags = 0; flags < 32; flags++) {
+		enum lvs_gate_reply what = reply(&g, flags, any(), isn + 2 + below(U32_MAX / 2));
+
+		WANT(what == LVS_GATE_DROP || what == LVS_GATE_FOREIGN);
+		resets += what == LVS_GATE_FOREIGN;
+		WANT(request(&g, flags, isn, any()) == ((flags & ~LVS_TCP_PSH) == syn) && !request(&g, flags, isn + 1, 1));
+	}
+	WANT(resets == LVS_GATE_RESETS && reply(&g, ack, server, isn + 1) == LVS_GATE_DROP);
+	WANT(reply(&g, LVS_TCP_RST | ack, 0, isn + 1) == LVS_GATE_PASS && g.stage == LVS_GATE_SYN_SENT);
+
+	WANT(reply(&g, syn | ack, server, isn + 1) == LVS_GATE_PASS);
+	WANT(reply(&g, ack, far_from(server), isn + 1) == LVS_GATE_DROP && reply(&g, ack, server + 1, far_from(isn)) == LVS_GATE_DROP);
+	WANT(!request(&g, ack, isn + 1, far_from(server)) && !request(&g, LVS_TCP_FIN, isn + 1, server + 1));
+	/* A second cookie does not void the first. */
+	WANT(reply(&g, syn | ack, far_from(server), isn + 1) == LVS_GATE_PASS);
+	WANT(request(&g, ack, isn + 1, server + 1) && g.stage == LVS_GATE_OPEN);
+}
+
+static void test_a_record_needs_the_same_numbers(void)
+{
+	u32 recorded = any(), seq = far_from(recorded), other = far_from(seq), server = any();
+	struct lvs_gate g = lvs_gate_of_record(recorded, below(2) ? LVS_TCP_SYN_RECV : LVS_TCP_FIN_WAIT);
+	const u8 ack = LVS_TCP_ACK;
+
+	WANT(!request(&g, ack, seq, server) && reply(&g, ack, server, seq) == LVS_GATE_DROP);
+	WANT(reply(&g, ack, server, recorded + below(200000)) == LVS_GATE_PASS && g.stage == LVS_GATE_OPEN);
+
+	g = lvs_gate_of_record(recorded, LVS_TCP_ESTABLISHED);
+	WANT(reply(&g, ack, server, seq) == LVS_GATE_TICKLE && request(&g, ack, seq, server));
+	WANT(!request(&g, ack, other, server) && reply(&g, ack, server, other) == LVS_GATE_DROP);
+	WANT(reply(&g, ack, far_from(server), seq) == LVS_GATE_DROP);
+	WANT(reply(&g, ack, server + below(8 << 20), seq - below(8 << 20)) == LVS_GATE_PASS && g.stage == LVS_GATE_OPEN);
 }
 
 /* ------------------------------------------------------------- the records -- */
@@ -297,7 +362,7 @@ static void test_records(void)
 		r.source.addr.all[i] = any();
 	r.has_shift = below(2);
 	r.source.is_due = below(2);
-	r.source.isn = any();
+	r.source.seq = any();
 	is_good = ntohs(r.source.port) >= 1024 && r.source.proxy < 3 && (r.source.proxy ? !r.has_shift : !r.source.is_due);
 	lvs_sync_begin(&m, data, sizeof(data));
 	WANT(lvs_sync_add(&m, &r));
@@ -352,6 +417,8 @@ int main(void)
 		run_history(true);
 		test_answers_of_other_connections();
 		test_no_syn_follows_the_handshake();
+		test_only_the_handshake_passes();
+		test_a_record_needs_the_same_numbers();
 		test_records();
 	}
 	return 0;

@@ -142,7 +142,7 @@ def test_a_persistent_client_uses_its_port_again(site):
 def test_a_client_that_has_lost_its_connection_uses_the_port_again(site):
     """The server gets one SYN for each connection, and none through the entry of the first."""
     where, repair = site.service(4, "s1", proxy=1), 19  # TCP_REPAIR: the socket closes without a segment
-    with rules(site["s1"], "input", f"tcp dport {WITH_HEADER} tcp flags & syn == syn ip saddr {VIP[4]} counter") as listed:
+    with rules(site["s1"], "input", f"tcp dport {WITH_HEADER} tcp flags & syn == syn tcp option maxseg exists ip saddr {VIP[4]} counter") as listed:
         with connect(site["c1"], *where, bound=("", 5002)) as session:
             first = greeting_of(session).port
             assert carries(session, 10)

@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Full NAT in our module on two directors: failover, the backup as client and server, and forged records."""
 
+import os
+import random
 import socket
 import struct
-from contextlib import ExitStack, closing, contextmanager
+import time
+from contextlib import ExitStack, closing, contextmanager, nullcontext
 
 import pytest
 from peers import Peers
@@ -11,9 +14,11 @@ from peers import Peers
 from labkit import fullnat, sync_wire
 from labkit.cluster import Cluster
 from labkit.fullnat import PLAIN, TCP, UDP, VIP, WITH_HEADER, ask, carries, connect, greeting_of, header_of, packed, rules
+from labkit.late import receive
 from labkit.waiting import wait_for
+from vm.module._marked_flows import MarkedFlows
 
-LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
+LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 4500}
 
 WAYS = ("key", "unicast", "multicast")
 MIDDLE = 1024 + 64_512 // 2
@@ -134,3 +139,106 @@ def test_a_forged_record_gets_only_what_the_settings_allow(site):
 
         wait_for(lambda: "0008" in forged(), 20, "the last record, which fits, has made a connection")
         assert forged() == ["0008"] and carries(session, 1000) and carries(own, 1000)
+
+
+class Service:
+    """A service of two peers. The test plays its server."""
+
+    def __init__(self, site, hold):
+        self.site, self.hold = site, hold
+        self.listener = hold(fullnat.open_socket(site["s1"], bound=("", 9000 + next(site.ports))))
+        self.listener.listen()
+        self.where = site.service(4, f"s1:{self.listener.getsockname()[1]}", on_both=True)
+
+    def open_session(self, client: str) -> tuple[socket.socket, socket.socket]:
+        return self.hold(connect(self.site[client], *self.where)), self.hold(self.listener.accept()[0])
+
+    def wait_for_backup(self, session: socket.socket, state: str = "ESTABLISHED") -> None:
+        wait_for(lambda: self.site.d2.connection_of(session).state == state, 30, "the backup has the connection")
+
+    def lose_records(self, director: str) -> None:
+        self.hold(rules(self.site[director], "input", "udp dport 8848 drop"))
+
+
+@pytest.fixture
+def service(site):
+    with synchronised(site, "key"), fullnat.few_ports(32), ExitStack() as stack:
+        yield Service(site, stack.enter_context)
+
+
+@pytest.mark.parametrize("case", ("firewall", "half-closed", "records-lost"))
+def test_a_server_speaks_first_after_an_upload_and_a_failover(site, service, case):
+    """Without the records, the new master must ask the client for its numbers. A firewall would drop that question."""
+    if case == "firewall":
+        service.hold(rules(site["c1"], "input", "ct state invalid drop"))
+    session, served = service.open_session("c1")
+    service.wait_for_backup(session)
+    if case == "records-lost":
+        service.lose_records("d2")
+    for _ in range(30):
+        session.sendall(bytes(30_000))
+        receive(served, 30_000)
+    if case == "half-closed":
+        session.shutdown(socket.SHUT_WR)
+    served.sendall(b"thanks")
+    assert receive(session, 6) == b"thanks"
+    with failed_over(site):
+        served.sendall(b"news")
+        assert receive(session, 4) == b"news"
+
+
+def test_the_other_director_completes_a_handshake_with_syn_cookies(site, service):
+    site["s1"].sysctl({"net.ipv4.tcp_syncookies": 2})
+    try:
+        with rules(site["d1"], "input", f"tcp dport {service.where[1]} tcp flags != syn drop"), connect(site["c1"], *service.where) as session:
+            service.wait_for_backup(session, "SYN_RECV")
+            with failed_over(site):
+                session.sendall(b"?")
+                service.hold(service.listener.accept()[0]).sendall(b"!")
+                assert session.recv(1) == b"!"
+    finally:
+        site["s1"].sysctl({"net.ipv4.tcp_syncookies": 1})
+
+
+@pytest.mark.short(only=["d2"])
+@pytest.mark.parametrize("deaf", ("d1", "d2"))
+def test_an_entry_that_is_out_of_date_gets_no_bytes_of_the_next_client(site, service, deaf):
+    """While it is backup, one director misses that c1 has left, and that c2 has its port now."""
+    first, served = service.open_session("c1")
+    source = served.getpeername()
+    service.wait_for_backup(first)
+    service.lose_records(deaf)
+    with failed_over(site) if deaf == "d1" else nullcontext():
+        served.close()
+        assert first.recv(1) == b""
+        first.close()
+        closed = time.monotonic()
+        wait_for(lambda: time.monotonic() > closed + 1, 30, "the port is old enough to give way")
+        for _ in range(32):
+            _, served = service.open_session("c2")
+        assert served.getpeername() == source
+    with rules(site["c1"], "input", f"tcp sport {service.where[1]} ip length > 500 counter") as listed, \
+            failed_over(site) if deaf == "d2" else nullcontext():
+        served.sendall(bytes(1000))
+        wait_for(lambda: (service.where, "CLOSE") in [(each.virtual, each.state) for each in getattr(site, deaf).connections()], 30,
+                 "c1 has said that it has no such connection")
+        assert "packets 0 " in listed()
+
+
+@pytest.mark.limit(3600)
+@pytest.mark.long(unless=["2000"])
+@pytest.mark.parametrize("count", (2000, 100_000))
+def test_nobody_gets_a_byte_of_another_client(site, count):
+    """With few ports, short timeouts, loss and failovers. LVSD_SEED repeats the choices, but not the timing."""
+    seed, port = int(os.environ.get("LVSD_SEED", random.randrange(10**6))), 9000 + next(site.ports)
+    services = {protocol: site.service(4, f"s1:{port}", protocol=protocol, on_both=True, idle_timeout=2) for protocol in (TCP, UDP)}
+    with synchronised(site, "key"), fullnat.few_ports(512), ExitStack() as stack:
+        for name in ("d1", "d2"):
+            stack.enter_context(rules(site[name], "prerouting", "meta l4proto { tcp, udp } numgen random mod 50 == 0 drop"))
+        flows = stack.enter_context(MarkedFlows([site[name] for name in ("c1", "c2", "s2")], site["s1"], port, services, seed))
+        while flows.served.total() < count or min(flows.served[TCP], flows.served[UDP]) < count / 10:
+            flows.run(seconds=6)
+            with failed_over(site):
+                flows.run(seconds=6)
+            assert not flows.leaks(), f"seed {seed}"
+        print(f"seed {seed}: {flows.served[TCP]} TCP and {flows.served[UDP]} UDP flows were served, of {flows.begun}")

@@ -121,7 +121,7 @@ def test_late_binding():
 def test_full_nat():
     """This kernel has no IPsec and no Multipath TCP, and is too slow to use up the ports in a minute."""
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", *sorted(Path(__file__).parent.glob("test_fullnat*.py")), "-k",
-        "not (ipsec or multipath or real_servers or ports_run_out)")
+        "not (ipsec or multipath or real_servers or ports_run_out or 100000 or queries_a_second)")
     assert not kernel_complaints()
 
 
