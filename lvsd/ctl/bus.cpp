@@ -65,16 +65,20 @@ std::expected<MessagePtr, CallFailure> Connection::request(const char* method, c
     const MessagePtr call(raw);
     if (r >= 0 && destination_ != nullptr) r = sd_bus_message_set_auto_start(raw, 0);
     // polkit may ask the user for a password through the user's authentication agent.
-    if (r >= 0 && destination_ != nullptr) r = sd_bus_message_set_allow_interactive_authorization(raw, 1);
+    if (r >= 0) r = sd_bus_message_set_allow_interactive_authorization(raw, 1);
     if (r >= 0 && fill) r = fill(raw);
     BusError error;
     sd_bus_message* reply = nullptr;
     if (r >= 0) r = sd_bus_call(bus_.get(), raw, deadline_us, &error.error, &reply);
     if (r >= 0) return MessagePtr(reply);
     const std::string message = error.error.message != nullptr ? error.error.message : "";
-    const bool own = error.error.name != nullptr && std::string_view(error.error.name).starts_with(kErrors);
+    const std::string_view name = error.error.name != nullptr ? error.error.name : "";
+    std::string refusal;
+    if (name.starts_with(kErrors) || name == SD_BUS_ERROR_INTERACTIVE_AUTHORIZATION_REQUIRED) refusal = message;
+    if (name == SD_BUS_ERROR_ACCESS_DENIED && destination_ != nullptr)
+        refusal = "the policy of the system bus does not allow it; run this as root";
     return std::unexpected(CallFailure{
-        fail_errno(-r, error.error.message != nullptr ? where_ + ": " + message : where_).error(), own ? message : ""});
+        fail_errno(-r, error.error.message != nullptr ? where_ + ": " + message : where_).error(), refusal});
 }
 
 Result<MessagePtr> Connection::call(const char* method, const Fill& fill) const {

@@ -28,7 +28,7 @@ struct Command {
     std::uint32_t weight = 0;   // server, "weight"
     Duration timeout{};         // server, "drain" and "maintenance": connections left then are cut; 0 = never
     Duration expires{};         // server: the override ends then; 0 = never
-    bool is_authorized = true;  // plan: false if any user may ask for it; lvsd then runs no new check
+    bool is_authorized = true;  // plan: false if the caller may not apply; it gets no secret, and runs no check
     Scope scope = Scope::cluster;  // apply, rollback, server, count
     Duration confirm_within{};     // apply, rollback: lvsd goes back then, unless it is confirmed; 0 = never
     std::uint32_t number = 0;      // rollback: of the history; 0 = the configuration before this one
@@ -40,7 +40,7 @@ struct Command {
 
 struct Answer {
     std::string text;        // the result of the method, as JSON
-    std::string error_name;  // last part of the error's name, "InvalidConfig"; empty: done
+    std::string error_name;  // "InvalidConfig", or the full name of a standard error of D-Bus; empty: done
     std::string error_text;
 };
 

@@ -19,6 +19,7 @@ void BusLink::start() {
 void BusLink::stop() {
     alive_.reset();
     retry_.cancel();
+    published_.polkit.forget();
     if (link_) link_->stop();
     link_.reset();
     has_name_ = false;
@@ -44,6 +45,7 @@ Result<void> BusLink::connect() {
     if (r < 0) return fail_errno(-r, "ask for the bus name");
     link_ = std::make_shared<Link>(loop_, published_, Link::Role::bus, std::move(bus), std::move(socket), Fd(),
                                    [this](const std::string& why) { on_lost(why); });
+    published_.polkit.use_bus(link_);
     return link_->start();
 }
 
@@ -51,6 +53,7 @@ void BusLink::on_lost(const std::string& why) {
     if (link_) link_->stop();
     link_.reset();
     has_name_ = false;
+    published_.polkit.on_bus_lost();
     if (!complained_)
         log(Level::warning, ev::bus_lost, "no system bus, retrying",
             {{"reason", why}, {"next", to_string(retry_delay_)}});

@@ -48,7 +48,6 @@ void Link::stop() {
     stall_timer_.cancel();
     ErrorCode ignored;
     socket_.close(ignored);
-    polkit_.forget();
     deferred_.clear();
     bus_.reset();
 }

@@ -35,6 +35,13 @@ struct Published {
     std::size_t subscribers = 0;
     CommandHandler on_command;
     std::function<void(bool)> before_answer;  // runs before a call is answered, to update `objects`
+    Polkit polkit;
+};
+
+struct Credentials {  // a client of the private socket, as it was when it connected
+    pid_t process = 0;
+    uid_t user = 0;
+    bool is_in_group = false;  // kGroup
 };
 
 class Link : public std::enable_shared_from_this<Link> {
@@ -61,17 +68,16 @@ public:
     void notify(std::span<const Change> changes);
     void on_event();  // the stream has new events
     void stop();
+    void schedule_pump();  // call it after sending a message on bus()
 
     [[nodiscard]] sd_bus* bus() const { return bus_.get(); }
     [[nodiscard]] const Objects& objects() const { return *published_.objects; }
     [[nodiscard]] const Published& published() const { return published_; }
     [[nodiscard]] Role role() const { return role_; }
-    // On the bus, its policy has decided. On the private socket, the client's user and groups decide.
-    [[nodiscard]] bool may_change() const { return role_ == Role::bus || may_change_; }
-    void set_client(uid_t user, bool may_change) { std::tie(user_, may_change_) = std::pair(user, may_change); }
-    [[nodiscard]] std::optional<uid_t> user() const { return user_; }  // absent: the bus
-    [[nodiscard]] Polkit& polkit() { return polkit_; }                 // used only for Role::bus
-    [[nodiscard]] bool subscribe();                                    // false: too many already
+    void set_client(const Credentials& client) { client_ = client; }
+    [[nodiscard]] const std::optional<Credentials>& client() const { return client_; }  // absent: the bus
+    [[nodiscard]] Polkit& polkit() { return published_.polkit; }
+    [[nodiscard]] bool subscribe();  // false: too many already
     [[nodiscard]] std::uint64_t unsent() const;
     // Keeps `call` until the returned function is called. That function calls `send` if the link is still open.
     // Meanwhile a client's next request waits.
@@ -93,7 +99,6 @@ private:
     void arm_write();
     void arm_timer();
     void watch_stall();
-    void schedule_pump();
     void lose(int error, const char* what);
 
     asio::io_context& loop_;
@@ -106,14 +111,12 @@ private:
     asio::steady_timer stall_timer_;
     Closed on_closed_;
     Outbox outbox_;
-    Polkit polkit_;
     std::list<std::unique_ptr<sd_bus_message, decltype(&sd_bus_message_unref)>> deferred_;
     FrameGuard guard_;
     std::vector<std::uint8_t> inbox_;  // read from the client, not yet handed over; at most kChunk
     std::uint64_t sent_event_ = 0;     // the last one sent; the rest waits in the stream until the receiver reads
     bool subscribed_ = false;
-    std::optional<uid_t> user_;
-    bool may_change_ = false;
+    std::optional<Credentials> client_;
     bool reading_ = false;  // a wait is pending
     bool writing_ = false;
     bool stall_armed_ = false;

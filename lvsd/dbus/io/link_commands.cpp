@@ -14,7 +14,8 @@ namespace {
 constexpr const char* kErrors = "org.linuxvirtualserver.Lvsd1.Error.";
 
 int refuse(sd_bus_message* m, const std::string& name, const std::string& text) {
-    return sd_bus_reply_method_errorf(m, (kErrors + name).c_str(), "%s", state::to_utf8(text).c_str());
+    return sd_bus_reply_method_errorf(m, (name.contains('.') ? name : kErrors + name).c_str(), "%s",
+                                      state::to_utf8(text).c_str());
 }
 
 int send_answer(const Link& link, sd_bus_message* m, const Answer& answer) {
@@ -25,16 +26,15 @@ int send_answer(const Link& link, sd_bus_message* m, const Answer& answer) {
     return sd_bus_reply_method_return(m, "s", text.c_str());
 }
 
-int perform(Link& link, sd_bus_message* m, const Command& command) {
-    if (!link.published().on_command) return refuse(m, "NotReady", "lvsd is starting");
-    link.published().on_command(command, link.defer(m, send_answer));
-    return 1;
+// Every user may plan a reload of lvsd's own file.
+bool is_for_everybody(const Command& command) {
+    return command.verb == Command::Verb::plan && command.target.empty();
 }
 
 Polkit::Request request_of(const Command& command) {
     switch (command.verb) {
         case Command::Verb::plan:
-            return {kMayApply, "plan", command.target};
+            return {kMayApply, "plan", command.target, !is_for_everybody(command)};
         case Command::Verb::apply:
             return {kMayApply, "apply", command.target};
         case Command::Verb::rollback:
@@ -54,33 +54,18 @@ Polkit::Request request_of(const Command& command) {
     return {};
 }
 
-// For calls over the bus: its policy has allowed the call. Asks polkit, too, and answers the call after polkit's
-// answer.
-int ask_polkit(Link& link, sd_bus_message* m, const Command& command) {
-    const auto done = [&link, command](sd_bus_message* call, const Polkit::Refusal& refusal) {
-        if (refusal.error.empty())
-            (void)perform(link, call, command);
-        else
-            (void)sd_bus_reply_method_errorf(call, refusal.error.c_str(), "%s", refusal.text.c_str());
-    };
-    if (link.polkit().ask(m, request_of(command), done)) return 1;
-    return refuse(m, "LimitsExceeded", "Too many calls wait for polkit");
-}
-
 int carry_out(sd_bus_message* m, const Command& command) {
     auto& link = link_of(m);
-    // Every user may plan a reload of lvsd's own file.
-    if (command.verb == Command::Verb::plan && command.target.empty()) {
-        auto plan = command;
-        plan.is_authorized = link.may_change();
-        return perform(link, m, plan);
-    }
-    if (!link.may_change())
-        return refuse(m, "NotAuthorized", fmt::format("Only root and members of the group {} may do this", kGroup));
-    if (command.verb == Command::Verb::cluster && link.user().value_or(0) != 0)
-        return refuse(m, "NotAuthorized",
-                      "Only root may do this, because the cluster's key equals root on all directors");
-    return link.role() == Link::Role::bus ? ask_polkit(link, m, command) : perform(link, m, command);
+    const auto done = [&published = link.published(), command,
+                       reply = link.defer(m, send_answer)](const Polkit::Refusal& refusal) {
+        if (refusal && !is_for_everybody(command)) return reply(*refusal);
+        if (!published.on_command) return reply({"", "NotReady", "lvsd is starting"});
+        auto judged = command;
+        judged.is_authorized = !refusal;
+        published.on_command(judged, reply);
+    };
+    link.polkit().authorize(link, m, request_of(command), done);
+    return 1;
 }
 
 Duration from_us(std::uint64_t us) {
@@ -92,9 +77,10 @@ Duration from_us(std::uint64_t us) {
 std::string user_text(const Link& link, const std::string& claimed) {
     constexpr std::size_t kLongest = 64;
     const auto name = claimed.substr(0, kLongest);
-    if (!link.user()) return name.empty() ? "D-Bus" : name;
-    if (link.user() == 0U) return name.empty() ? "root" : name;
-    return name.empty() ? fmt::format("uid {}", *link.user()) : fmt::format("{} (uid {})", name, *link.user());
+    if (!link.client()) return name.empty() ? "D-Bus" : name;
+    const auto user = link.client()->user;
+    if (user == 0) return name.empty() ? "root" : name;
+    return name.empty() ? fmt::format("uid {}", user) : fmt::format("{} (uid {})", name, user);
 }
 
 // Reads the last arguments of ApplyWith() and Rollback().

@@ -77,11 +77,11 @@ Result<Fd> make_listening(const std::string& path) {
     return fd;
 }
 
-std::optional<uid_t> user_of(int fd) {
+std::optional<Credentials> credentials_of(int fd, std::optional<gid_t> our_group) {
     ucred peer{};
     socklen_t length = sizeof(peer);
     if (::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &length) != 0) return std::nullopt;
-    return peer.uid;
+    return Credentials{peer.pid, peer.uid, our_group && is_member(fd, *our_group)};
 }
 
 }  // namespace
@@ -150,15 +150,13 @@ bool Listener::has_room_for(uid_t user, bool may_change) const {
 
 // Closes connections beyond the limits without a log line: any local user could fill the log.
 void Listener::serve(Fd socket) {
-    const auto user = user_of(socket.get());
-    if (!user) return;
-    const bool allowed = *user == 0 || (group_ && is_member(socket.get(), *group_));
-    if (!has_room_for(*user, allowed)) return;
+    const auto client = credentials_of(socket.get(), group_);
+    if (!client || !has_room_for(client->user, client->user == 0 || client->is_in_group)) return;
     const auto id = next_id_++;
     const auto link = make_link(std::move(socket), id);
     if (!link) return;
-    (*link)->set_client(*user, allowed);
-    clients_.emplace(id, Client{*link, *user});
+    (*link)->set_client(*client);
+    clients_.emplace(id, Client{*link, client->user});
     if (!(*link)->start()) clients_.erase(id);
 }
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Asks polkit whether the sender of a call is authorized. Asynchronous. The policy of the bus has already allowed the
-// call, and polkit can still refuse it. Without polkit, only the policy counts. If polkit runs but does not answer, the
-// call is refused. Private to lvs_dbus.
+// Decides whether a caller may do something: the one check for the system bus and the private socket. The caller must be
+// root or in the group lvsd, or else the policy of the bus must admit it. Then polkit can still refuse, if it is installed.
+// If it is installed and cannot be asked, only root on the private socket may go on. Private to lvs_dbus.
 //
-// Owner: a Link, of role bus. Answers come from inside sd_bus_process() of its bus.
+// Owner: Published. Answers of polkit come from inside sd_bus_process() of the system bus.
 //
 // polkit(8); org.freedesktop.PolicyKit1.Authority.
 #pragma once
@@ -15,9 +15,11 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/dbus/command.hpp"
 
 namespace lvs::dbus {
 
@@ -27,6 +29,8 @@ inline constexpr const char* kMayOverride = "org.linuxvirtualserver.lvsd.overrid
 inline constexpr const char* kMayFailover = "org.linuxvirtualserver.lvsd.override-router";
 inline constexpr const char* kMayChangeCluster = "org.linuxvirtualserver.lvsd.cluster";
 
+class Link;
+
 class Polkit {
 public:
     static constexpr std::size_t kWaitingMax = 64;
@@ -35,32 +39,30 @@ public:
     struct Request {
         const char* action = kMayApply;
         std::string verb, target;  // for polkit rules: action.lookup("verb")
+        bool may_prompt = true;    // for a password, if the caller allows that
     };
-    struct Refusal {
-        std::string error, text;  // full name of the D-Bus error; both empty: go ahead
-    };
-    using Done = std::function<void(sd_bus_message* call, const Refusal&)>;
+    using Refusal = std::optional<Answer>;  // absent: go ahead
+    using Done = std::function<void(const Refusal&)>;
 
-    ~Polkit() { forget(); }
-
-    // Keeps `call` and later passes it to `done`, never from inside ask(). False: too many calls wait, or sending
-    // failed.
-    [[nodiscard]] bool ask(sd_bus_message* call, const Request& request, Done done);
-    // Drops all waiting calls without an answer. Call it before the bus is closed, because the calls hold references to
-    // the bus.
-    void forget() { waiting_.clear(); }
-    [[nodiscard]] std::size_t waiting() const { return waiting_.size(); }
+    // Judges the sender of `call`, which has arrived on `from`. Calls `done` once, at once or later.
+    void authorize(const Link& from, sd_bus_message* call, const Request& request, const Done& done);
+    void use_bus(std::weak_ptr<Link> bus) { bus_ = std::move(bus); }
+    void on_bus_lost();                  // refuses all waiting calls
+    void forget() { waiting_.clear(); }  // drops them without an answer
 
 private:
     struct Waiting {
         Polkit* owner = nullptr;
         std::uint64_t number = 0;
-        std::unique_ptr<sd_bus_message, Freer<sd_bus_message_unref>> call;
         Done done;
         std::unique_ptr<sd_bus_slot, Freer<sd_bus_slot_unref>> slot;  // releasing it cancels the callback
     };
     static int on_answer(sd_bus_message* answer, void* userdata, sd_bus_error* error);
+    [[nodiscard]] Refusal refusal_of(sd_bus_message* answer);
+    [[nodiscard]] int ask(Link& bus, const Link& from, sd_bus_message* call, const Request& request, const Done& done);
 
+    std::weak_ptr<Link> bus_;
+    bool has_answered_ = false;  // so it is installed
     std::map<std::uint64_t, Waiting> waiting_;
     std::uint64_t next_ = 0;
 };

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Permission to change something over the bus: dbus-daemon and polkitd, both the real ones, with the files lvsd installs.
+"""Permission to change something: dbus-daemon and polkitd, both the real ones, with the files lvsd installs.
 
 They run with a /etc/passwd, /etc/group and polkit folders of their own, by bind mounts in namespaces of their own:
 `mona` is in the group lvsd, `ulf` is not.
 """
 
 import os
+import shutil
 import signal
 import subprocess
 import time
@@ -14,6 +15,7 @@ from pathlib import Path
 import pytest
 
 from _bus import BASE, DEADLINE, NAME, ROOT, SERVER, Bus, Demo, directory  # noqa: F401
+from labkit import topology
 from labkit.waiting import wait_for
 
 POLKITD = Path("/usr/lib/polkit-1/polkitd")
@@ -147,7 +149,59 @@ def test_a_polkit_that_hangs_holds_up_nobody_else(demo, polkit):
             assert "daemon" in demo.busctl("call", NAME, BASE, f"{NAME}.Manager", "Describe")
             demo.tell("server 0 0 down")
         assert time.monotonic() - begin < DEADLINE and waiting.poll() is None
-        assert THROUGH in demo.lvsctl("--socket", str(demo.socket), "apply").stderr, "the private socket asks no polkit"
+        assert THROUGH in demo.lvsctl("--socket", str(demo.socket), "apply").stderr, "root needs no polkit there"
     finally:
         os.kill(pid, signal.SIGCONT)
     assert THROUGH in waiting.communicate(timeout=DEADLINE)[1]
+
+
+ONLY_DRAINS = """
+polkit.addRule(function(action, subject) {
+    if (action.id.indexOf("org.linuxvirtualserver.lvsd.") == 0 && subject.user == "mona") {
+        var allowed = action.lookup("verb") == "drain" && action.lookup("target").indexOf("site/") == 0;
+        return allowed ? polkit.Result.YES : polkit.Result.NO;
+    }
+});
+"""
+SITE = """[virtual_service.site]
+address = "127.0.0.1:8080"
+routes = [{ rewrite = "/sesame/", servers = ["127.0.0.1:8001", "127.0.0.1:8002"] }]
+"""
+
+
+def test_a_rule_holds_on_the_bus_and_on_the_socket(make_cluster, directory, machine, bus, demo, polkit):  # noqa: F811
+    demo.process.kill()  # the real lvsd takes its place
+    node = make_cluster(topology.dr(directors=1, servers=0, clients=1))["d1"]
+    config, socket = directory / "lvsd.toml", directory / "real.sock"
+    program = shutil.copy(shutil.which("lvsctl"), directory)
+    config.write_text(SITE)
+    start = machine.enter("env", f"DBUS_SYSTEM_BUS_ADDRESS={bus.address}", "lvsd", "--config", config, "--socket", socket,
+                          "--state-dir", directory / "state")
+    daemon = node.start("lvsd", start)
+    private, system = f"--socket {socket}", "--system"
+
+    def lvsctl(way, words, who=MONA):
+        return demo.run(program, *way.split(), *words.split(), user=who, group=who, extra_groups=[GROUP] if who == MONA else [])
+
+    for way in (private, system):
+        wait_for(lambda: lvsctl(way, "apply").returncode == 0, DEADLINE, "the group may apply")
+    config.write_text(SITE.replace("sesame", "sesame2"))
+
+    (machine.local_rules / "10-drains.rules").write_text(ONLY_DRAINS)
+    wait_for(lambda: "polkit does not" in lvsctl(system, "confirm").stderr, DEADLINE, "polkitd has read the rule")
+    for way in (private, system):
+        for words in ("apply", f"apply {config}", f"plan {config}", "reload", "rollback", "confirm", "leave", "hold web",
+                      "disable site/127.0.0.1:8001", "server add site/127.0.0.1:8003", "drain 127.0.0.1:8002"):
+            assert "polkit does not allow it" in lvsctl(way, words).stderr, (way, words)
+        assert lvsctl(way, "drain site/127.0.0.1:8001 --wait").returncode == 0
+        assert "root" in lvsctl(way, "cluster init").stderr and "root" in lvsctl(way, "apply", ULF).stderr
+
+    polkit.kill()
+    polkit.wait()
+    assert all("polkit does not answer" in lvsctl(way, "apply").stderr for way in (private, system))
+    bus.stop()
+    assert "polkit does not answer" in lvsctl(private, "apply").stderr
+    daemon.stop()
+    node.start("lvsd", start)
+    wait_for(lambda: lvsctl(private, "apply", 0).returncode == 0, DEADLINE, "root needs no bus")
+    assert "lvsd is not on the system bus" in lvsctl(private, "apply").stderr
