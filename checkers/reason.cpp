@@ -4,12 +4,28 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <cctype>
 #include <cerrno>
 #include <system_error>
+#include <vector>
 
 #include "checkers/checkers.hpp"
 
 namespace lvs::checkers {
+namespace {
+
+std::vector<std::string_view> alphanumeric_words(std::string_view text) {
+    const auto is_alphanumeric = [](char c) { return std::isalnum(static_cast<unsigned char>(c)) != 0; };
+    std::vector<std::string_view> out;
+    for (const auto* end = text.begin(); end != text.end();) {
+        const auto* begin = std::find_if(end, text.end(), is_alphanumeric);
+        end = std::find_if_not(begin, text.end(), is_alphanumeric);
+        if (begin != end) out.emplace_back(begin, end);
+    }
+    return out;
+}
+
+}  // namespace
 
 std::string_view to_string(Outcome outcome) {
     switch (outcome) {
@@ -44,6 +60,24 @@ std::string as_reason(std::string_view text) {
     std::replace_if(
         out.begin(), out.end(), [](char c) { return c < ' ' || c > '~'; }, '.');
     return out;
+}
+
+std::string without_echo(std::string_view response, std::string_view sent) {
+    constexpr std::size_t kLongest = 256, kShortestPart = 4;
+    response = response.substr(0, kLongest);
+    const auto secrets = alphanumeric_words(sent);
+    std::string out;
+    const char* copied = response.data();
+    for (const auto word : alphanumeric_words(response)) {
+        const auto repeats = [word](std::string_view secret) {
+            if (std::min(word.size(), secret.size()) < kShortestPart) return word == secret;
+            return word.contains(secret) || secret.contains(word);
+        };
+        if (std::ranges::none_of(secrets, repeats)) continue;
+        out.append(copied, word.data()).append("***");
+        copied = word.data() + word.size();
+    }
+    return out.append(copied, response.data() + response.size());
 }
 
 std::string excerpt(std::string_view text, std::size_t limit) {

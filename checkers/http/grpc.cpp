@@ -21,9 +21,11 @@ constexpr std::uint64_t kMaxAnswer = std::uint64_t{128} * 1024;  // framing incl
 
 constexpr std::array kGrpcKeys{
     KeySpec{.key = "service",
+            .shown_to = Audience::everybody,
             .doc = "The gRPC service to check. Default: the server as a whole.",
             .example = "\"example.Greeter\""},
     KeySpec{.key = "host",
+            .shown_to = Audience::everybody,
             .doc = "The authority of the call (the Host of HTTP/2). Default: the address of the server.",
             .example = "\"grpc.example.org\""},
     KeySpec{.key = "tls",

@@ -34,11 +34,14 @@ constexpr std::array kHttpKeys{
             .doc = "The request method. Default: GET, or POST if `send` is set. With HEAD, the server sends no body.",
             .example = "\"HEAD\""},
     KeySpec{.key = "path",
+            .shown_to = Audience::admins,
             .fallback = "/",
             .doc = "The path to request. It may have a query.",
             .example = "\"/health?full=1\""},
-    KeySpec{
-        .key = "host", .doc = "The Host header. Default: the address of the server.", .example = "\"www.example.org\""},
+    KeySpec{.key = "host",
+            .shown_to = Audience::everybody,
+            .doc = "The Host header. Default: the address of the server.",
+            .example = "\"www.example.org\""},
     KeySpec{.key = "headers",
             .type = ValueType::strings,
             .doc = "More request headers, each \"Name: value\". User-Agent and Accept replace those of lvsd.",
@@ -57,6 +60,7 @@ constexpr std::array kHttpKeys{
                    "is complete.",
             .example = "\"ready\""},
     KeySpec{.key = "body_regex",
+            .shown_to = Audience::admins,
             .doc = "A regular expression (PCRE2) that must match in the first 64 KiB of the body. The check reads the "
                    "whole body first. It fails if the search needs too many steps.",
             .example = "'ready: (yes|[1-9])'"},
@@ -137,17 +141,17 @@ private:
 
     // Evaluates the body. No more of it will come.
     [[nodiscard]] Verdict evaluate_body() const {
-        if (!text_found_) return missing_text();
+        if (!text_found_) return Verdict::bad("expected the text of `body`, got " + shown_body());
         if (!plan_.body_regex) return Verdict::good(fmt::format("got {} with the expected text", exchange_->status()));
         switch (plan_.body_regex->search(exchange_->body())) {
             case Regex::Found::yes:
                 return Verdict::good(fmt::format("got {} with a matching body", exchange_->status()));
             case Regex::Found::no:
-                return Verdict::bad("expected a body that matches body_regex, got " + excerpt(exchange_->body()));
+                return Verdict::bad("expected a body that matches body_regex, got " + shown_body());
             case Regex::Found::too_costly:
                 break;
         }
-        return Verdict::bad("body_regex needs too many steps for the body " + excerpt(exchange_->body()));
+        return Verdict::bad("body_regex needs too many steps for the body " + shown_body());
     }
 
     [[nodiscard]] Verdict endless() const {
@@ -170,9 +174,11 @@ private:
         return found;
     }
 
-    [[nodiscard]] Verdict missing_text() const {
-        return Verdict::bad(
-            fmt::format("expected {} in the body, got {}", excerpt(plan_.body), excerpt(exchange_->body())));
+    [[nodiscard]] std::string shown_body() const {
+        auto sent = plan_.request.path + ' ' + plan_.request.body;
+        for (const auto& [name, value] : plan_.request.fields)
+            sent += ' ' + value;
+        return excerpt(without_echo(exchange_->body(), sent));
     }
 
     const HttpPlan& plan_;

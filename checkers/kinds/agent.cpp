@@ -26,13 +26,14 @@ public:
     Step on_connected() override { return Step::send(plan_.send); }
     Step on_data(std::span<const std::uint8_t> bytes) override {
         lines_.add(as_text(bytes));
-        if (const auto line = lines_.next()) return Step::done(evaluate_agent_reply(*line, "the agent"));
+        if (const auto line = lines_.next()) return Step::done(evaluate_agent_reply(*line, "the agent", plan_.send));
         if (lines_.is_too_long()) return Step::done(Verdict::bad("expected one line, got more than 1 KiB"));
         return Step::wait();
     }
     // The connection may close without a line end.
     Verdict on_eof(const Progress& progress) override {
-        return lines_.rest().empty() ? Probe::on_eof(progress) : evaluate_agent_reply(lines_.rest(), "the agent");
+        return lines_.rest().empty() ? Probe::on_eof(progress)
+                                     : evaluate_agent_reply(lines_.rest(), "the agent", plan_.send);
     }
 
 private:

@@ -55,9 +55,10 @@ Answer read_answer(std::string_view line) {
 
 }  // namespace
 
-Verdict evaluate_agent_reply(std::string_view line, std::string_view who) {
+Verdict evaluate_agent_reply(std::string_view line, std::string_view who, std::string_view sent) {
     const auto answer = read_answer(line);
-    const auto said = fmt::format("{} says {}", who, excerpt(line));
+    const auto shown = excerpt(without_echo(line, sent));
+    const auto said = fmt::format("{} says {}", who, shown);
     if (answer.advice != Advice::none) {  // the operator wants this, so it is no failure
         auto verdict = Verdict::good(said);
         verdict.weight_percent = std::uint16_t{0};
@@ -66,7 +67,7 @@ Verdict evaluate_agent_reply(std::string_view line, std::string_view who) {
     }
     if (answer.healthy == false) return Verdict::bad(said);
     if (!answer.healthy && !answer.weight)
-        return Verdict::bad("expected up, down, drain, maint or a percentage, got " + excerpt(line));
+        return Verdict::bad("expected up, down, drain, maint or a percentage, got " + shown);
     auto verdict = Verdict::good(said);
     verdict.weight_percent = answer.weight;
     return verdict;

@@ -11,7 +11,7 @@
 
 namespace lvs::checkers {
 
-// `who`, as in "the agent", begins the reason.
-[[nodiscard]] Verdict evaluate_agent_reply(std::string_view line, std::string_view who);
+// `who`, as in "the agent", begins the reason. The reason repeats no word of `sent`.
+[[nodiscard]] Verdict evaluate_agent_reply(std::string_view line, std::string_view who, std::string_view sent = {});
 
 }  // namespace lvs::checkers

@@ -21,6 +21,7 @@ constexpr std::array<std::string_view, 2> kProtocols{"udp", "tcp"};
 
 constexpr std::array kDnsKeys{
     KeySpec{.key = "name",
+            .shown_to = Audience::everybody,
             .required = true,
             .doc = "The domain name to query; \".\" is the root.",
             .example = "\"www.example.org\""},
@@ -45,6 +46,7 @@ constexpr std::array kDnsKeys{
             .example = "\"NXDOMAIN\""},
     KeySpec{
         .key = "answer",
+        .shown_to = Audience::everybody,
         .doc =
             "A record that must be in the answer section: an address, a name, a text, or \"10 mail.example.org\" for "
             "MX. Without it, only the response code counts.",

@@ -16,6 +16,7 @@ constexpr std::array<std::string_view, 3> kMissing{"up", "down", "unchecked"};
 
 constexpr std::array kFileKeys{
     KeySpec{.key = "path",
+            .shown_to = Audience::everybody,
             .required = true,
             .min = 2,
             .max = 4095,

@@ -20,6 +20,7 @@ constexpr std::size_t kScramble = 20;  // bytes
 
 constexpr std::array kMysqlKeys{
     KeySpec{.key = "user",
+            .shown_to = Audience::everybody,
             .fallback = "lvsd",
             .min = 1,
             .max = 80,

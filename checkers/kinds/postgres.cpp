@@ -20,6 +20,7 @@ constexpr std::uint64_t kMaxIterations = 65536;
 
 constexpr std::array kPostgresKeys{
     KeySpec{.key = "user",
+            .shown_to = Audience::everybody,
             .fallback = "postgres",
             .min = 1,
             .max = 63,
@@ -27,6 +28,7 @@ constexpr std::array kPostgresKeys{
                    "asks for a password is healthy.",
             .example = "\"lvsd\""},
     KeySpec{.key = "database",
+            .shown_to = Audience::everybody,
             .fallback = "postgres",
             .min = 1,
             .max = 63,

@@ -78,6 +78,7 @@ std::span<const KeySpec> redis_keys() {
     static const std::vector<KeySpec> keys = [] {
         std::vector<KeySpec> out{
             {.key = "user",
+             .shown_to = Audience::everybody,
              .min = 1,
              .max = 80,
              .doc = "The ACL user to log in as. It needs +ping, and +role for `role`. Default: the "

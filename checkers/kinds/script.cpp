@@ -26,6 +26,7 @@ constexpr std::array kScriptKeys{
                    "environment has PATH, LVSD_CHECK_ADDRESS and LVSD_CHECK_PORT.",
             .example = R"(["/usr/local/bin/check-db", "--fast"])"},
     KeySpec{.key = "user",
+            .shown_to = Audience::everybody,
             .fallback = "nobody",
             .min = 1,
             .max = 32,

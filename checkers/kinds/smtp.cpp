@@ -49,6 +49,7 @@ namespace {
 
 constexpr std::array kSmtpKeys{
     KeySpec{.key = "helo",
+            .shown_to = Audience::everybody,
             .fallback = "lvsd",
             .doc = "The host name to send with EHLO.",
             .example = "\"director.example.org\""},

@@ -27,6 +27,7 @@ constexpr std::array kTcpServers{
 constexpr std::array kTcpKeys{
     KeySpec{.key = "send", .doc = "Bytes to send after connecting.", .example = "\"PING\\r\\n\""},
     KeySpec{.key = "expect",
+            .shown_to = Audience::admins,
             .doc = "Text that must occur in the first 16 KiB that the server sends. Without it, the server has "
                    "to accept the connection, and to answer anything if there is `send`. With \"role:master\", a "
                    "Redis that answers \"role:slave\" is a standby.",
@@ -83,7 +84,7 @@ public:
 
 private:
     [[nodiscard]] std::string wrong_answer(const std::string& where) const {
-        return "expected " + excerpt(plan_.expect) + ", got " + excerpt(seen_) + " " + where;
+        return "expected the text of `expect`, got " + excerpt(without_echo(seen_, plan_.send)) + " " + where;
     }
 
     const TcpPlan& plan_;

@@ -13,6 +13,7 @@ namespace {
 constexpr std::array kUdpKeys{
     KeySpec{.key = "send", .doc = "The datagram to send. Default: an empty datagram.", .example = "\"ping\""},
     KeySpec{.key = "expect",
+            .shown_to = Audience::admins,
             .doc = "Text that must occur in a response. The check ignores responses without it.",
             .example = "\"pong\""},
     KeySpec{.key = "reply",
@@ -39,7 +40,7 @@ public:
 
     Step on_data(std::span<const std::uint8_t> bytes) override {
         if (as_text(bytes).find(plan_.expect) == std::string_view::npos) {
-            if (wrong_.empty()) wrong_ = excerpt(as_text(bytes));
+            if (wrong_.empty()) wrong_ = excerpt(without_echo(as_text(bytes), plan_.send));
             return Step::wait();
         }
         return Step::done(Verdict::good(plan_.expect.empty() ? "answered" : "got the expected response"));
@@ -51,7 +52,7 @@ public:
     }
 
     Verdict on_deadline(const Progress& progress) override {
-        if (!wrong_.empty()) return Verdict::bad("expected " + excerpt(plan_.expect) + ", got " + wrong_);
+        if (!wrong_.empty()) return Verdict::bad("expected the text of `expect`, got " + wrong_);
         if (plan_.reply || !plan_.expect.empty()) return Probe::on_deadline(progress);
         return Verdict::good("not refused in " + in_words(progress.timeout));
     }

@@ -25,6 +25,7 @@ constexpr std::array kTlsKeys{
             .doc = "Whether the server's certificate must be valid, trusted and issued for the right name.",
             .example = "false"},
     KeySpec{.key = "server_name",
+            .shown_to = Audience::everybody,
             .doc = "The name to send (SNI) and to expect in the certificate. Default for https: `host`. Without a "
                    "name, the certificate must be issued for the address.",
             .example = "\"www.example.org\""},

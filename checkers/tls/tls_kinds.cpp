@@ -10,6 +10,7 @@ namespace lvs::checkers {
 namespace {
 
 constexpr KeySpec kAlpn{.key = "alpn",
+                        .shown_to = Audience::everybody,
                         .type = ValueType::strings,
                         .doc = "The protocols to offer, of which the server must choose one.",
                         .example = "[\"h2\", \"http/1.1\"]"};

@@ -41,8 +41,14 @@ enum class ValueType {
     items,            // list of min..max strings or tables of the section that KeySpec::items names
 };
 
+// The readers of a value, from the narrowest circle to the widest. Admins are the users who may apply a configuration.
+// Status, events and metrics are for everybody.
+enum class Audience : std::uint8_t { nobody, admins, everybody };
+inline constexpr std::string_view kHidden = "(hidden)";  // stands for a value that the reader may not see
+
 struct KeySpec {
     std::string_view key;
+    Audience shown_to = Audience::nobody;  // for free text; see audience()
     ValueType type = ValueType::string;
     // The default, written as in the file but without quotes and brackets ("2s", "true", "GET, HEAD"); empty
     // = none.
@@ -67,6 +73,11 @@ struct KeySpec {
     bool follows_service = false;
     bool may_be_single = false;  // strings: one string can stand for a list with only this item
 
+    // Free text is secret unless the row says otherwise. Numbers, addresses, choices and names of files are public.
+    [[nodiscard]] constexpr Audience audience() const {
+        const bool is_free_text = (type == ValueType::string || type == ValueType::strings) && choices.empty();
+        return is_free_text ? shown_to : Audience::everybody;
+    }
     [[nodiscard]] constexpr std::string_view compared_name() const {
         return compare_as_former && !former.empty() ? former : key;
     }

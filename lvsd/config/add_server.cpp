@@ -60,6 +60,8 @@ Result<std::vector<HttpRoute*>> routes_for(VirtualService& service, std::string_
     if (out.empty())
         return refuse_server(
             fmt::format("{} has no route {} with servers; give `--route` with one of {}", service.name, name, names));
+    if (!name.empty() && out.front()->number != 0)  // after a reload, that number may mean another route
+        return refuse_server(fmt::format("route {} has only a number; give it a `name` in the file", name));
     const auto reference = [](const RouteServer& each) { return ServerReference(each.host, each); };
     const auto is_like_first = [&](const HttpRoute* route) {
         return std::ranges::is_permutation(route->servers, out.front()->servers, {}, reference, reference);

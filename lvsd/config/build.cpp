@@ -187,6 +187,7 @@ private:
             out.service.routes.push_back(std::move(route));
             out.routes.push_back(std::move(fields));
         });
+        number_routes(out.service.routes);
     }
 
     std::optional<ServerDraft> read_server(const Value& value, const ServiceDraft& service) {

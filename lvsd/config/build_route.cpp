@@ -156,6 +156,20 @@ void add_server(ServiceDraft& service, HttpRoute& route, ServerDraft&& server, R
     route.servers.push_back(std::move(own));
 }
 
+// Routes with equal secrets get the same number, so that validate() finds them.
+void number_routes(std::vector<HttpRoute>& routes) {
+    using Secrets = std::pair<std::vector<std::string>, std::vector<std::string>>;
+    std::map<std::string, std::map<Secrets, std::uint32_t>> by_name;
+    for (auto& route : routes) {
+        if (!route.name.empty() || (route.match.headers.empty() && route.match.query.empty())) continue;
+        auto& numbers = by_name[name_of(route.match)];
+        const auto next = static_cast<std::uint32_t>(numbers.size() + 1);
+        route.number = numbers.try_emplace({route.match.headers, route.match.query}, next).first->second;
+    }
+    for (auto& route : routes)
+        if (route.number != 0 && by_name.at(name_of(route.match)).size() == 1) route.number = 0;
+}
+
 void settle_route_checks(VirtualService& service, const std::vector<Check>& of_service) {
     const auto servers = servers_by_reference(service);
     for (auto& route : service.routes)

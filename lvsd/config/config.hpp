@@ -33,11 +33,16 @@ struct Diagnostic {
     std::string file;
     std::uint32_t line = 0;  // from 1; 0 = the file as a whole
     std::uint32_t column = 0;
-    std::string message;    // the error, and the expected value or the remedy
-    std::string command{};  // a shell command that fixes the error; may be empty
+    std::string message;                   // the error, and the expected value or the remedy
+    std::string command{};                 // a shell command that fixes the error; may be empty
+    Audience audience = Audience::admins;  // `message` may quote any part of the file
     friend auto operator<=>(const Diagnostic&, const Diagnostic&) = default;
 };
 [[nodiscard]] std::string to_string(const Diagnostic& diagnostic);  // "file:line:column: message"
+// The same, but a reader who may not see the message gets only its place.
+[[nodiscard]] std::string text_for(Audience reader, const Diagnostic& diagnostic);
+// An error of a file as a whole. The message must have no value of a secret key.
+[[nodiscard]] Diagnostic public_error(std::string file, std::string message);
 
 // The files a configuration was read from. While they are unchanged, they need not be read again.
 struct Sources {
@@ -127,7 +132,7 @@ struct Changes {
     }
     friend bool operator==(const Changes&, const Changes&) = default;
 };
-// A key that has another value, or a part that comes or goes. Values are written as in the file, but secrets are hidden.
+// A key that has another value, or a part that comes or goes. Values are written as in the file, or are kHidden.
 // The value of a new part is an inline table of its keys that differ from their defaults.
 inline constexpr std::string_view kOnlyDefaults = "{}";
 struct KeyChange {
@@ -138,13 +143,13 @@ struct KeyChange {
     bool needs_restart = false;
 };
 [[nodiscard]] std::string to_string(const KeyChange& change);  // "check: port: 80 -> 8080"
-// `before` is null for a new object. `kinds` has the defaults of the checks.
+// `before` is null for a new object. `kinds` has the defaults of the checks. `reader` is admins or everybody.
 [[nodiscard]] std::vector<KeyChange> changed_keys(const VirtualRouter* before, const VirtualRouter& after,
-                                                  std::span<const KindSpec> kinds);
+                                                  std::span<const KindSpec> kinds, Audience reader);
 [[nodiscard]] std::vector<KeyChange> changed_keys(const VirtualService* before, const VirtualService& after,
-                                                  std::span<const KindSpec> kinds);
+                                                  std::span<const KindSpec> kinds, Audience reader);
 // The same for everything but the routers and the services.
-[[nodiscard]] std::vector<KeyChange> changed_keys(const Config& before, const Config& after);
+[[nodiscard]] std::vector<KeyChange> changed_keys(const Config& before, const Config& after, Audience reader);
 // Calls take(object, key, text) for every setting that should be the same on all directors of a cluster and is not the
 // default: ("service www", "scheduler", "\"mh\""). It also calls take() once with an empty key for each named object.
 // The settings of a server have its service as `object`. `key` points to a literal. Renamed keys

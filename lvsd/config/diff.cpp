@@ -50,16 +50,8 @@ void append(std::string& out, std::string_view what, const NameChanges& changes)
     if (count > kMaxNamed) out += fmt::format(" and {} more", count - kMaxNamed);
 }
 
-constexpr std::string_view kHidden = "(hidden)";
-
-// Every user may ask for a plan. These keys can hold passwords and tokens.
-bool is_secret(std::string_view key) {
-    return key == "password" || key == "send" || key == "body" || key == "command" || key == "script" ||
-           key == "notify" || key.contains("headers");
-}
-
 void compare_part(std::vector<KeyChange>& out, const std::string& part, const FlatSettings::mapped_type& before,
-                  const FlatSettings::mapped_type& after) {
+                  const FlatSettings::mapped_type& after, Audience reader) {
     auto all = before;
     all.insert(after.begin(), after.end());
     for (const auto& [key, setting] : all) {
@@ -69,7 +61,7 @@ void compare_part(std::vector<KeyChange>& out, const std::string& part, const Fl
         KeyChange change{part, key, text_in(before), text_in(after), setting.is_local, setting.needs_restart};
         if (change.before == change.after) continue;
         for (auto* text : {&change.before, &change.after})
-            if (is_secret(key) && !text->empty()) *text = kHidden;
+            if (reader > setting.audience && !text->empty()) *text = kHidden;
         out.push_back(std::move(change));
     }
 }
@@ -81,15 +73,17 @@ bool has_same_singletons(const Config& before, const Config& after) {
 }
 
 // '{ kind = "tcp", port = 81 }'
-std::string table_text(const FlatSettings::mapped_type& settings) {
+std::string table_text(const FlatSettings::mapped_type& settings, Audience reader) {
     std::string out;
     for (const auto& [key, setting] : settings)
-        out += fmt::format("{} {} = {}", out.empty() ? '{' : ',', key, is_secret(key) ? kHidden : setting.text);
+        out +=
+            fmt::format("{} {} = {}", out.empty() ? '{' : ',', key, reader > setting.audience ? kHidden : setting.text);
     return out.empty() ? std::string(kOnlyDefaults) : out + " }";
 }
 
 template <class T>
-std::vector<KeyChange> compare_flat(const T* old_object, const T& new_object, std::span<const KindSpec> kinds) {
+std::vector<KeyChange> compare_flat(const T* old_object, const T& new_object, std::span<const KindSpec> kinds,
+                                    Audience reader) {
     std::vector<KeyChange> out;
     FlatSettings before;
     if (old_object != nullptr) {
@@ -97,14 +91,14 @@ std::vector<KeyChange> compare_flat(const T* old_object, const T& new_object, st
         auto after = flat_settings(new_object, kinds, Style::full);
         for (const auto& [part, settings] : before)
             if (const auto found = after.extract(part))
-                compare_part(out, part, settings, found.mapped());
+                compare_part(out, part, settings, found.mapped(), reader);
             else
                 out.push_back({.part = part, .key = "", .before = part, .after = ""});
         if (after.empty()) return out;
     }
     for (const auto& [part, settings] : flat_settings(new_object, kinds, Style::brief))
         if (!before.contains(part))
-            out.push_back({.part = part, .key = "", .before = "", .after = table_text(settings)});
+            out.push_back({.part = part, .key = "", .before = "", .after = table_text(settings, reader)});
     return out;
 }
 
@@ -153,20 +147,20 @@ struct FileChanges {
 }  // namespace
 
 std::vector<KeyChange> changed_keys(const VirtualRouter* before, const VirtualRouter& after,
-                                    std::span<const KindSpec> kinds) {
-    return compare_flat(before, after, kinds);
+                                    std::span<const KindSpec> kinds, Audience reader) {
+    return compare_flat(before, after, kinds, reader);
 }
 std::vector<KeyChange> changed_keys(const VirtualService* before, const VirtualService& after,
-                                    std::span<const KindSpec> kinds) {
-    auto out = compare_flat(before, after, kinds);
+                                    std::span<const KindSpec> kinds, Audience reader) {
+    auto out = compare_flat(before, after, kinds, reader);
     if (before != nullptr) FileChanges{out}.compare(*before, after);
     return out;
 }
-std::vector<KeyChange> changed_keys(const Config& before, const Config& after) {
+std::vector<KeyChange> changed_keys(const Config& before, const Config& after, Audience reader) {
     if (has_same_singletons(before, after) && before.sync_groups == after.sync_groups &&
         before.trackers == after.trackers)
         return {};
-    return compare_flat(&before, after, {});
+    return compare_flat(&before, after, {}, reader);
 }
 
 std::string to_string(const KeyChange& change) {

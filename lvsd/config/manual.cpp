@@ -30,6 +30,10 @@ does the same without starting anything. While a file has errors, a reload chang
 Names of virtual routers and services are yours to choose: 1 to 64 letters, digits, dots, underscores and dashes. A
 name with a dot stands in quotes. Durations are strings with a unit: ns, us, ms, s, m, h or d, as in "250ms" or
 "1m30s". Addresses with ports are written "192.0.2.10:80" and "[2001:db8::10]:80".
+.PP
+Every local user can learn the values of all keys from lvsd, except of those that are marked as secret below. If the file
+has secrets, give it mode 0600. The arguments of a program are in the process list while it runs, and its output is in
+the status, so let a program read its passwords from a file.
 )";
 
 constexpr std::string_view kNotify = R"(.SH "NOTIFY SCRIPTS"
@@ -195,6 +199,7 @@ std::string sentence(std::string text) {
 std::string entry(const KeySpec& key) {
     auto out = fmt::format(".TP\n.B {}\n{}\n.br\n{}\n", roff(key.key), roff(key.doc), roff(sentence(expectation(key))));
     if (const auto fallback = default_of(key); !fallback.empty()) out += fallback + "\n";
+    if (key.audience() != Audience::everybody) out += "Secret.\n";
     if (!key.former.empty()) out += fmt::format("Former name: {}.\n", roff(key.former));
     if (!key.example.empty()) out += fmt::format(".br\nExample: {} = {}\n", roff(key.key), roff(key.example));
     return out;

@@ -178,7 +178,7 @@ private:
 
     void read_file(const std::string& path, const std::string& name, std::uint32_t number) {
         auto text = is_given(path) ? instead_->at(path) : read_text(path);
-        if (!text) return report_.add({0, 0, number}, unreadable(text.error()));
+        if (!text) return report_.add({0, 0, number}, unreadable(text.error()), Audience::everybody);
         auto value = read_toml(*text, report_, number);
         sources_.files.push_back({path, std::move(*text), name});
         if (!value) return;

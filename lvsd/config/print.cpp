@@ -334,8 +334,9 @@ private:
         auto& settings = out[part];
         const auto* defaults = is_brief() && inherited != nullptr ? inherited : members.defaults();
         for (auto& [key, text] : values_of(members, object, defaults, plain, style_)) {
-            const auto& access = members.access(*std::ranges::find(members.keys(), key, &KeySpec::key));
-            settings[std::string(key)] = {std::move(text), access.local, access.needs_restart};
+            const auto& row = *std::ranges::find(members.keys(), key, &KeySpec::key);
+            const auto& access = members.access(row);
+            settings[std::string(key)] = {std::move(text), row.audience(), access.local, access.needs_restart};
         }
     }
 
@@ -344,10 +345,14 @@ private:
             const auto part = (i == 0 ? "check" : fmt::format("check {}", i + 1)) + whose;
             add_flat(out, part, model::check_members(), &checks[i]);
             const auto kind = std::ranges::find(kinds_, std::string_view(checks[i].kind), &KindSpec::kind);
-            const auto defaults = is_brief() && kind != kinds_.end() ? defaults_of(kind->keys) : Params();
-            for (const auto& [key, value] : checks[i].params)
-                if (const auto usual = defaults.find(key); usual == defaults.end() || usual->second != value)
-                    out[part][key].text = std::visit(ValuePrinter{}, value);
+            const auto rows = kind != kinds_.end() ? kind->keys : std::span<const KeySpec>();
+            const auto defaults = is_brief() ? defaults_of(rows) : Params();
+            for (const auto& [key, value] : checks[i].params) {
+                if (const auto usual = defaults.find(key); usual != defaults.end() && usual->second == value) continue;
+                const auto row = std::ranges::find(rows, std::string_view(key), &KeySpec::key);
+                out[part][key] = {std::visit(ValuePrinter{}, value),
+                                  row != rows.end() ? row->audience() : Audience::nobody};
+            }
         }
     }
 

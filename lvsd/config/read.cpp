@@ -276,7 +276,9 @@ void complain_unknown(const Entry& entry, std::string_view where, std::span<cons
     const bool is_plain = translate(entry.key).empty() && suggest(entry.key, names, '`').empty();
     if (is_plain && std::holds_alternative<Table>(entry.value.data))
         hint += "; put a name that contains a dot in quotes";
-    report.add(entry.place, fmt::format("{} has an unknown key `{}`{}", where, entry.key, hint));
+    // A word that is nearly a key is no secret.
+    report.add(entry.place, fmt::format("{} has an unknown key `{}`{}", where, entry.key, hint),
+               is_plain ? Audience::admins : Audience::everybody);
 }
 
 }  // namespace

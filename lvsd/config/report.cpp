@@ -133,7 +133,7 @@ std::string Report::where(Place place, Place from) const {
     return fmt::format("line {} of {}", place.line, files_.at(place.file));
 }
 
-void Report::add(Place place, std::string message) {
+void Report::add(Place place, std::string message, Audience audience) {
     if (full()) {
         ++suppressed_;
         return;
@@ -142,7 +142,7 @@ void Report::add(Place place, std::string message) {
         ++repeated_;
         return;
     }
-    diagnostics_.push_back({place, std::move(message) + suffix_});
+    diagnostics_.push_back({place, std::move(message) + suffix_, audience});
 }
 
 void Report::warn(Place place, std::string message) {
@@ -154,8 +154,8 @@ std::vector<Diagnostic> Report::sorted(std::vector<Noted>& notes) const {
         return std::tuple(noted.place.file, noted.place.line, noted.place.column);
     });
     std::vector<Diagnostic> out;
-    for (auto& [place, message] : notes)
-        out.push_back({files_.at(place.file), place.line, place.column, std::move(message)});
+    for (auto& [place, message, audience] : notes)
+        out.push_back({files_.at(place.file), place.line, place.column, std::move(message), "", audience});
     notes.clear();
     return out;
 }
@@ -172,6 +172,16 @@ std::string to_string(const Diagnostic& diagnostic) {
     if (diagnostic.line == 0) return fmt::format("{}: {}{}", diagnostic.file, diagnostic.message, remedy);
     return fmt::format("{}:{}:{}: {}{}", diagnostic.file, diagnostic.line, diagnostic.column, diagnostic.message,
                        remedy);
+}
+
+std::string text_for(Audience reader, const Diagnostic& diagnostic) {
+    if (reader <= diagnostic.audience) return to_string(diagnostic);
+    return to_string(Diagnostic{diagnostic.file, diagnostic.line, diagnostic.column,
+                                "the message may quote a secret; see `lvsd --check` or the journal"});
+}
+
+Diagnostic public_error(std::string file, std::string message) {
+    return {.file = std::move(file), .message = std::move(message), .audience = Audience::everybody};
 }
 
 }  // namespace lvs::config

@@ -131,6 +131,7 @@ std::string fallback(const KeySpec& key) {
 std::string property(const KeySpec& key) {
     auto out = fmt::format("{}: {{{}, \"description\": {}", text(key.key), type_of(key), text(key.doc));
     if (!key.fallback.empty()) out += fmt::format(", \"default\": {}", fallback(key));
+    if (key.audience() != Audience::everybody) out += R"(, "writeOnly": true)";
     return out + "}";
 }
 

@@ -20,6 +20,7 @@ constexpr std::array kGroup{
 
 constexpr std::array kTop{
     KeySpec{.key = "include",
+            .shown_to = Audience::everybody,
             .type = ValueType::strings,
             .min = 0,
             .max = 64,

@@ -68,7 +68,7 @@ public:
     [[nodiscard]] std::string where(Place place, Place from) const;
     // New messages end with this text. It does not count in the search for duplicates.
     void set_suffix(std::string suffix) { suffix_ = std::move(suffix); }
-    void add(Place place, std::string message);
+    void add(Place place, std::string message, Audience audience = Audience::admins);
     void warn(Place place, std::string message);
     [[nodiscard]] std::size_t count() const { return diagnostics_.size() + suppressed_ + repeated_; }
     [[nodiscard]] bool full() const { return diagnostics_.size() >= kMaxDiagnostics; }
@@ -79,6 +79,7 @@ private:
     struct Noted {
         Place place;
         std::string message;
+        Audience audience = Audience::admins;
     };
     std::vector<std::string> files_;
     std::string suffix_;
@@ -209,6 +210,7 @@ struct OtherDirector {
 enum class Style : std::uint8_t { full, brief };  // brief: without the keys that have their defaults
 struct Setting {
     std::string text;
+    Audience audience = Audience::nobody;
     bool is_local = false, needs_restart = false;
 };
 using FlatSettings = std::map<std::string, std::map<std::string, Setting>>;  // by KeyChange::part and key
@@ -281,6 +283,7 @@ void validate_routes(const ServiceDraft& draft, Report& report);
 void validate_route_keys(const ServiceDraft& draft, Report& report);
 // build_route.cpp. Adds a server to a route, and to the service unless another route has already added it.
 void add_server(ServiceDraft& service, HttpRoute& route, ServerDraft&& server, Report& report);
+void number_routes(std::vector<HttpRoute>& routes);  // sets HttpRoute::number
 // Leaves RouteServer::checks only where they differ from those of the server. Call it when the servers are complete.
 void settle_route_checks(VirtualService& service, const std::vector<Check>& of_service);
 [[nodiscard]] std::vector<Check> checks_in(const std::vector<CheckDraft>& drafts);

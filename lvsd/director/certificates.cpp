@@ -202,18 +202,18 @@ std::vector<config::Diagnostic> lost_certificates(const model::Config& before, c
     std::vector<config::Diagnostic> out;
     for (const auto& name : next_files.services_without(next))
         if (!known.contains(name))
-            out.push_back({path, 0, 0,
-                           fmt::format("[virtual_service.{}] would have no usable certificate; `certificates` must "
-                                       "name a file with a valid certificate and its key",
-                                       name)});
+            out.push_back(config::public_error(
+                path, fmt::format("[virtual_service.{}] would have no usable certificate; `certificates` must "
+                                  "name a file with a valid certificate and its key",
+                                  name)));
     const auto was_unusable = files_before.unusable();
     for (const auto& file : next_files.unusable())
         if (!was_unusable.contains(file))
-            out.push_back(
-                {path, 0, 0, fmt::format("{} is not usable; repair it, or remove it from `certificates`", file)});
+            out.push_back(config::public_error(
+                path, fmt::format("{} is not usable; repair it, or remove it from `certificates`", file)));
     if (!out.empty())
         for (const auto& fault : next_files.faults())
-            out.push_back({path, 0, 0, fault});
+            out.push_back(config::public_error(path, fault));
     return out;
 }
 

@@ -57,6 +57,10 @@ bool depends_on_facts(const model::Config& config) {
     return std::ranges::any_of(config.services, may_use_full_nat) || !host_names_in(config).empty();
 }
 
+Audience reader_of(const dbus::Command& command) {
+    return command.is_authorized ? Audience::admins : Audience::everybody;
+}
+
 }  // namespace
 
 const model::Config& Director::config_of(const Reload& reload) const {
@@ -176,7 +180,7 @@ bool Director::begin_lookups(Time now, Reload& reload) {
         errors = lost_certificates(engine_.config(), tls_.files(), config_of(reload), certificates_after(reload),
                                    path_of(reload));
     if (!errors.empty()) {
-        refuse_reload(now, reload, errors, refuse(errors));
+        refuse_reload(now, reload, errors, refuse(errors, reader_of(reload.command)));
         return false;
     }
     if (reload.role == Reload::Role::coordinator && !begin_rollout(now, reload)) return false;
@@ -225,7 +229,8 @@ void Director::make_plan(Time now, Reload& reload, const Observed& observed, std
                             .trials = std::move(trials),
                             .uncertified = tls_.files().names_without(certificates_after(reload)),
                             .kinds = checkers::kinds(),
-                            .is_stock = host_.full_nat.is_stock()};
+                            .is_stock = host_.full_nat.is_stock(),
+                            .reader = reader_of(reload.command)};
     auto addresses = names_.known();
     for (const auto& [key, answer] : reload.answers) {
         if (auto records = records_in(answer.value_or(runner::CommandEnd{}), key); !records.empty())
@@ -248,7 +253,7 @@ void Director::make_plan(Time now, Reload& reload, const Observed& observed, std
 // Returns true if the request has ended.
 bool Director::decide(Time now, Reload& reload) {
     if (!reload.applies()) {
-        reply(reload, plan_answer(reload.plan, reload.candidate->loaded.warnings));
+        reply(reload, plan_answer(reload.plan, reload.candidate->loaded.warnings, reader_of(reload.command)));
         return true;
     }
     const auto why = reload.plan.needs_force() && !reload.command.force
@@ -256,7 +261,7 @@ bool Director::decide(Time now, Reload& reload) {
                      : reload.part.revision != 0 ? objection_to(reload)
                                                  : "";
     if (!why.empty()) {
-        refuse_reload(now, reload, {{path_of(reload), 0, 0, why}}, refuse("Guarded", why));
+        refuse_reload(now, reload, {config::public_error(path_of(reload), why)}, refuse("Guarded", why));
         return true;
     }
     reload.stage = Reload::Stage::planned;
@@ -273,13 +278,19 @@ void Director::begin_probing(Reload& reload) {
 void Director::refuse_reload(Time now, const Reload& reload, const std::vector<config::Diagnostic>& why,
                              dbus::Answer answer) {
     if (reload.role == Reload::Role::follower) {
-        fall_behind(now, "cannot load the configuration of the history: " + config::to_string(why.front()));
+        auto text = "cannot load the configuration of the history: " + text_for(Audience::everybody, why.front());
+        if (text != behind_.why) add(LogWarning{why.front()});
+        fall_behind(now, std::move(text));
     } else if (reload.applies()) {
         if (path_of(reload) == start_.config_path &&
             !reload.files)  // another file says nothing about the next reload or start
-            last_reload_ = {last_reload_.loaded, now, config::to_string(why.front())};
-        for (const auto& diagnostic : why)
-            emit(now, events::daemon_event(ev::reload_refused, Level::error, config::to_string(diagnostic)));
+            last_reload_ = {last_reload_.loaded, now, text_for(Audience::everybody, why.front())};
+        for (const auto& diagnostic : why) {
+            auto event =
+                events::daemon_event(ev::reload_refused, Level::error, text_for(Audience::everybody, diagnostic));
+            event.log_message = config::to_string(diagnostic);
+            emit(now, std::move(event));
+        }
         emit(now, events::daemon_event(ev::reload_refused, Level::error,
                                        "the configuration was refused, nothing was changed",
                                        {{"errors", fmt::format("{}", why.size())}}));
@@ -309,7 +320,7 @@ void Director::apply(Time now, Reload& reload) {
                                     {"routers", fmt::format("{}", engine_.config().routers.size())},
                                     {"services", fmt::format("{}", engine_.config().services.size())}}));
     reload.plan.guard.clear();  // the guard did not apply, or was overridden
-    reply(reload, plan_answer(reload.plan, reload.candidate->loaded.warnings));
+    reply(reload, plan_answer(reload.plan, reload.candidate->loaded.warnings, reader_of(reload.command)));
 }
 
 void Director::commit(Time now, Reload& reload) {

@@ -17,10 +17,10 @@ using dbus::Answer;
 
 constexpr std::size_t kMostDiagnostics = 50;  // keeps an answer readable
 
-std::string text_of(const std::vector<config::Diagnostic>& diagnostics) {
+std::string text_of(const std::vector<config::Diagnostic>& diagnostics, Audience reader) {
     std::string out;
     for (std::size_t i = 0; i < std::min(diagnostics.size(), kMostDiagnostics); ++i)
-        out += (i == 0 ? "" : "\n") + config::to_string(diagnostics[i]);
+        out += (i == 0 ? "" : "\n") + text_for(reader, diagnostics[i]);
     if (diagnostics.size() > kMostDiagnostics)
         out += fmt::format("\nand {} more", diagnostics.size() - kMostDiagnostics);
     return out;
@@ -95,10 +95,10 @@ json::array changed_keys(const engine::Plan& plan) {
     return out;
 }
 
-std::string json_text(const engine::Plan& plan, const std::vector<config::Diagnostic>& of_files) {
+std::string json_text(const engine::Plan& plan, const std::vector<config::Diagnostic>& of_files, Audience reader) {
     json::array routers, checks, warnings;
     for (const auto& warning : of_files | std::views::take(kMostDiagnostics))
-        warnings.emplace_back(config::to_string(warning));
+        warnings.emplace_back(text_for(reader, warning));
     for (const auto& router : plan.routers)
         routers.push_back(
             {{"change", std::string(1, router.sign)}, {"name", router.name}, {"details", details(router.keys)}});
@@ -163,12 +163,12 @@ Answer refuse(std::string name, std::string text) {
     return {"", std::move(name), std::move(text)};
 }
 
-Answer refuse(const std::vector<config::Diagnostic>& diagnostics) {
-    return refuse("InvalidConfig", text_of(diagnostics));
+Answer refuse(const std::vector<config::Diagnostic>& diagnostics, Audience reader) {
+    return refuse("InvalidConfig", text_of(diagnostics, reader));
 }
 
-Answer plan_answer(const engine::Plan& plan, const std::vector<config::Diagnostic>& warnings) {
-    return {json_text(plan, warnings), "", ""};
+Answer plan_answer(const engine::Plan& plan, const std::vector<config::Diagnostic>& warnings, Audience reader) {
+    return {json_text(plan, warnings, reader), "", ""};
 }
 
 Answer rollout_answer(const Answer& plan, const cluster::Rollout& rollout) {

@@ -17,8 +17,9 @@
 namespace lvs::director {
 
 [[nodiscard]] dbus::Answer refuse(std::string name, std::string text);
-[[nodiscard]] dbus::Answer refuse(const std::vector<config::Diagnostic>& diagnostics);
-[[nodiscard]] dbus::Answer plan_answer(const engine::Plan& plan, const std::vector<config::Diagnostic>& warnings);
+[[nodiscard]] dbus::Answer refuse(const std::vector<config::Diagnostic>& diagnostics, Audience reader);
+[[nodiscard]] dbus::Answer plan_answer(const engine::Plan& plan, const std::vector<config::Diagnostic>& warnings,
+                                       Audience reader);
 // `plan`: the answer of this director alone.
 [[nodiscard]] dbus::Answer rollout_answer(const dbus::Answer& plan, const cluster::Rollout& rollout);
 [[nodiscard]] dbus::Answer override_answer(const std::vector<engine::ServerId>& servers, bool is_stored);

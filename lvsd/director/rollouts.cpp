@@ -121,7 +121,11 @@ void Director::advance_rollouts(Time now) {
             add(Reply{each.id, std::move(each.own)});
         } else {
             const auto text = failure + "; all directors keep the former configuration";
-            emit(now, events::daemon_event(ev::reload_refused, Level::error, text));
+            auto event = events::daemon_event(
+                ev::reload_refused, Level::error,
+                "an apply has failed, and the journal says why; all directors keep the former configuration");
+            event.log_message = text;  // the refusal of another director may quote the file
+            emit(now, std::move(event));
             add(Reply{each.id, refuse("Refused", text)});
         }
         return true;

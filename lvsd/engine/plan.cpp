@@ -14,7 +14,7 @@ using model::VirtualRouter;
 template <class Object>
 std::vector<ObjectPlan> plan_objects(const std::vector<Object>& before, const std::vector<Object>& after,
                                      const model::Predecessors& predecessors, std::size_t most_detailed,
-                                     std::span<const KindSpec> kinds) {
+                                     const PlanFacts& facts) {
     std::vector<bool> stays(before.size());
     std::vector<ObjectPlan> out, changed;
     for (const auto position : predecessors)
@@ -25,12 +25,12 @@ std::vector<ObjectPlan> plan_objects(const std::vector<Object>& before, const st
         const auto& next = after[i];
         if (!predecessors[i]) out.push_back({'+', next.name});
         if (!predecessors[i] && ++added <= kMaxDetailedNew)
-            out.back().keys = config::changed_keys(nullptr, next, kinds);
+            out.back().keys = config::changed_keys(nullptr, next, facts.kinds, facts.reader);
         if (!predecessors[i] || before[*predecessors[i]] == next) continue;
         const auto& former = before[*predecessors[i]];
         auto& keys = changed.emplace_back(ObjectPlan{'~', next.name}).keys;
         if (changed.size() > most_detailed) continue;
-        keys = config::changed_keys(&former, next, kinds);
+        keys = config::changed_keys(&former, next, facts.kinds, facts.reader);
         if (former.name != next.name) keys.insert(keys.begin(), {"", "name", former.name, next.name});
     }
     std::ranges::move(changed, std::back_inserter(out));
@@ -150,11 +150,11 @@ Plan make_plan(Time now, const Engine& engine, const model::Config& next, const 
     Plan out;
     out.kernel = plan_kernel(preview.patch, facts.kernel, facts.owned);
     out.vias = preview.vias;
-    out.settings = config::changed_keys(before, next);
-    out.routers = plan_objects(before.routers, next.routers,
-                               model::predecessors(identities_of(before.routers), identities_of(next.routers)),
-                               SIZE_MAX, facts.kinds);
-    out.services = plan_objects(before.services, next.services, preview.predecessors, kMaxDetailed, facts.kinds);
+    out.settings = config::changed_keys(before, next, facts.reader);
+    out.routers =
+        plan_objects(before.routers, next.routers,
+                     model::predecessors(identities_of(before.routers), identities_of(next.routers)), SIZE_MAX, facts);
+    out.services = plan_objects(before.services, next.services, preview.predecessors, kMaxDetailed, facts);
     out.servers_added = preview.added;
     out.servers_removed = preview.removed;
     out.removed = preview.servers_removed;

@@ -71,6 +71,7 @@ struct PlanFacts {
     std::string obstacle{};                  // as in Plan
     std::span<const KindSpec> kinds{};       // the defaults of the checks
     bool is_stock = false;                   // the kernel's own IPVS module is loaded
+    Audience reader = Audience::everybody;   // the plan hides the values that it may not see
 };
 // `next` has addresses in place of host names.
 [[nodiscard]] Plan make_plan(Time now, const Engine& engine, const model::Config& next, const PlanFacts& facts);

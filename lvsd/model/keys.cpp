@@ -74,6 +74,7 @@ constexpr std::array kService{
                       "same port has priority.",
                .example = R"("192.0.2.10:80")"}),
     plain_key({.key = "addresses",
+               .shown_to = Audience::everybody,
                .type = ValueType::strings,
                .min = 1,
                .max = 1024,
@@ -128,6 +129,7 @@ constexpr std::array kService{
          .example = R"("fullnat")"}),
     brief(local(member<&VirtualService::source_addresses>(
         {.key = "source_addresses",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 16,
          .doc = "Only with `forward = \"fullnat\"`: the addresses that the servers see instead of the client's. Each "
@@ -221,6 +223,7 @@ constexpr std::array kService{
                                             "master on this director. A failover then breaks its connections.",
                                      .example = R"("master")"}),
     member<&VirtualService::router>({.key = "router",
+                                     .shown_to = Audience::everybody,
                                      .min = 1,
                                      .max = 64,
                                      .doc = "Only with `active = \"master\"`: the virtual router to follow. Default: "
@@ -311,6 +314,7 @@ constexpr std::array kService{
              R"([{ host = "www.example.org", path = "/api/", servers = ["10.0.0.21:8080"] }, { servers = ["10.0.0.22:8080"] }])",
          .items = "http_route"}),
     plain_key({.key = "groups",
+               .shown_to = Audience::everybody,
                .type = ValueType::strings,
                .min = 0,
                .max = 64,
@@ -343,6 +347,7 @@ constexpr std::array kServer{
                 "service must have the same address family, except with `forward` \"tun\", \"fullnat\" and \"proxy\".",
          .example = R"("10.0.0.12:80")"}),
     plain_key({.key = "srv",
+               .shown_to = Audience::everybody,
                .type = ValueType::string,
                .min = 1,
                .max = 253,
@@ -352,6 +357,7 @@ constexpr std::array kServer{
                .example = R"("_http._tcp.app.example.org")",
                .chars = kNameChars}),
     brief(member<&RealServer::name>({.key = "name",
+                                     .shown_to = Audience::everybody,
                                      .min = 1,
                                      .max = kMaxName,
                                      .doc = "A name for screens, metrics and commands.",
@@ -359,6 +365,7 @@ constexpr std::array kServer{
                                      .chars = kNameChars})),
     brief(member<&RealServer::cookie>(
         {.key = "cookie",
+         .shown_to = Audience::admins,
          .min = 1,
          .max = kMaxName,
          .doc = "The value of `sticky_cookie` for this server. Set it to keep the sessions that another balancer has "
@@ -393,6 +400,7 @@ constexpr std::array kServer{
     brief(inherited("the setting of the service", member<&RealServer::upper_threshold>(kUpper))),
     brief(inherited("the setting of the service", member<&RealServer::lower_threshold>(kLower))),
     plain_key({.key = "template",
+               .shown_to = Audience::everybody,
                .type = ValueType::string,
                .min = 1,
                .max = 64,
@@ -413,6 +421,7 @@ constexpr std::array kServer{
 
 constexpr std::array kCheck{
     member<&Check::kind>({.key = "kind",
+                          .shown_to = Audience::everybody,
                           .required = true,
                           .min = 1,
                           .max = 32,
@@ -471,6 +480,7 @@ constexpr std::array kCheck{
          .example = R"("10.0.0.2")"})),
     local(member<&Check::interface>(
         {.key = "interface",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 15,
          .doc = "The check's packets use this interface only. It can be a VRF. While the interface does not exist, the "

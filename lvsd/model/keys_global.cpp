@@ -27,6 +27,7 @@ constexpr std::array kGlobal{
          .doc = "How often lvsd compares the kernel's IPVS table with the configuration and repairs it.",
          .example = R"("30s")"}),
     member<&Global::checker_user>({.key = "checker_user",
+                                   .shown_to = Audience::everybody,
                                    .min = 1,
                                    .max = 32,
                                    .doc = "The unprivileged user the health checks run as. If this user does not "
@@ -141,6 +142,7 @@ constexpr std::array kNotify{
          .example = R"(["vrrp-state", "service-state"])"}),
     member<&Notify::user>(
         {.key = "user",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 32,
          .doc = "The user the programs run as. If this user does not exist, they run as the user nobody.",
@@ -158,6 +160,7 @@ constexpr std::size_t kMaxSocketPath = 107;  // unix(7)
 constexpr std::array kMetrics{
     local(plain_key(
         {.key = "listen",
+         .shown_to = Audience::everybody,
          .type = ValueType::string,
          .min = 1,
          .max = kMaxSocketPath,
@@ -181,6 +184,7 @@ constexpr std::array kAcme{
                                         "service with `acme` needs `true`.",
                                  .example = "true"}),
     member<&Acme::email>({.key = "email",
+                          .shown_to = Audience::everybody,
                           .min = 3,
                           .max = 254,
                           .doc = "The address at which the certificate authority can reach you.",
@@ -188,6 +192,7 @@ constexpr std::array kAcme{
                           .chars = "A-Za-z0-9._@+-"}),
     member<&Acme::directory>(
         {.key = "directory",
+         .shown_to = Audience::everybody,
          .min = 9,
          .max = 1024,
          .doc = "The URL of the ACME directory of the certificate authority. The default is that of Let's Encrypt. "
@@ -195,6 +200,7 @@ constexpr std::array kAcme{
          .example = R"("https://acme-staging-v02.api.letsencrypt.org/directory")"}),
     member<&Acme::ca_file>(
         {.key = "ca_file",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 1024,
          .doc = "For a private certificate authority: the absolute path of a PEM file with the authorities that lvsd "

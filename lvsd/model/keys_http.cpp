@@ -16,6 +16,7 @@ constexpr std::array<std::string_view, 3> kFormerLateBinding{"auto", "once", "pr
 constexpr std::array kProxy{
     brief(member<&VirtualService::certificates>(
         {.key = "certificates",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 64,
          .doc = "Only with `routes` or `forward = \"proxy\"`: clients speak TLS to lvsd-proxy, and the servers get "
@@ -40,6 +41,7 @@ constexpr std::array kProxy{
          .example = R"("1.3")"})),
     brief(member<&VirtualService::tls, &TlsSettings::ciphers>(
         {.key = "ciphers",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 4096,
          .doc = "Only with `certificates` or `acme`: the ciphers of TLS 1.2, as a list of openssl-ciphers(1). The "
@@ -75,6 +77,7 @@ constexpr std::array kProxy{
                                           .example = R"("text")"}),
     of_proxy<&ProxySettings::access_log_file>(
         {.key = "access_log_file",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 1024,
          .doc = "Only with `routes` or `forward = \"proxy\"`: the absolute path of a file for `access_log`, instead of "
@@ -107,6 +110,7 @@ constexpr std::array kProxy{
          .example = "false"}),
     of_proxy<&ProxySettings::trusted_proxies>(
         {.key = "trusted_proxies",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 4096,
          .doc =
@@ -188,6 +192,7 @@ constexpr std::array kProxy{
                           "that is passed through, or of a TCP connection may be silent. \"0s\" means no limit.",
                    .example = R"("8h")"})),
     of_proxy<&ProxySettings::maintenance_page>({.key = "maintenance_page",
+                                                .shown_to = Audience::admins,
                                                 .min = 1,
                                                 .max = 60000,
                                                 .doc = "Only with `routes`: the HTML text of the response with status "

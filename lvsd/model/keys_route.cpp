@@ -25,15 +25,18 @@ constexpr Member of_action(KeySpec key) {
 }
 
 constexpr std::array kMatchRows{
-    brief(member<&HttpRoute::name>({.key = "name",
-                                    .min = 1,
-                                    .max = kMaxName,
-                                    .doc = "The name of the route in screens and metrics. Default: its host, its path "
-                                           "and its other conditions.",
-                                    .example = R"("api")",
-                                    .chars = kNameChars})),
+    brief(member<&HttpRoute::name>(
+        {.key = "name",
+         .shown_to = Audience::everybody,
+         .min = 1,
+         .max = kMaxName,
+         .doc = "The name of the route in screens and metrics. Default: its host, its path "
+                "and its other conditions. Routes that differ only in `header` or `query` get numbers.",
+         .example = R"("api")",
+         .chars = kNameChars})),
     of_match<&RouteMatch::hosts>(one_or_more(
         {.key = "host",
+         .shown_to = Audience::everybody,
          .doc = "The host that the client names. `*.example.org` is every host below example.org. Default: any host.",
          .example = R"(["example.org", "www.example.org"])"})),
     of_match<&RouteMatch::exact_host>(
@@ -42,21 +45,27 @@ constexpr std::array kMatchRows{
          .example = "true"}),
     of_match<&RouteMatch::paths>(one_or_more(
         {.key = "path",
+         .shown_to = Audience::everybody,
          .doc = "The path of the URL, after it was normalised. A path that ends with a slash is a prefix: it matches "
                 "every path below it. Any other path must match exactly. Default: any path.",
          .example = R"("/api/")"})),
     of_match<&RouteMatch::exact_paths>(
         one_or_more({.key = "path_exact",
+                     .shown_to = Audience::everybody,
                      .doc = "Like `path`, but it must match exactly even if it ends with a slash.",
                      .example = R"("/")"})),
     of_match<&RouteMatch::prefixes>(
         one_or_more({.key = "path_prefix",
+                     .shown_to = Audience::everybody,
                      .doc = "Like `path`, but it is always a prefix: \"/api\" also matches \"/apiv2\".",
                      .example = R"("/api")"})),
-    of_match<&RouteMatch::suffixes>(
-        one_or_more({.key = "path_suffix", .doc = "The path must also end with this.", .example = R"(".php")"})),
+    of_match<&RouteMatch::suffixes>(one_or_more({.key = "path_suffix",
+                                                 .shown_to = Audience::everybody,
+                                                 .doc = "The path must also end with this.",
+                                                 .example = R"(".php")"})),
     of_match<&RouteMatch::regex>(
         {.key = "path_regex",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 1024,
          .doc = "A regular expression (PCRE2) that must also match in the path. A request for which the search is too "
@@ -69,25 +78,31 @@ constexpr std::array kMatchRows{
          .example = "true"}),
     of_match<&RouteMatch::snis>(one_or_more(
         {.key = "sni",
+         .shown_to = Audience::everybody,
          .doc = "Instead of `host`: lvsd-proxy passes TLS through to the servers, which have the certificate. It reads "
                 "only the name in the first message. All routes of the service must then have `sni`. The route with "
                 "`*` gets every other name, and clients that send none.",
          .example = R"("www.example.org")"})),
-    of_match<&RouteMatch::methods>(
-        one_or_more({.key = "method", .doc = "The method of the request.", .example = R"(["GET", "HEAD"])"})),
+    of_match<&RouteMatch::methods>(one_or_more({.key = "method",
+                                                .shown_to = Audience::everybody,
+                                                .doc = "The method of the request.",
+                                                .example = R"(["GET", "HEAD"])"})),
     of_match<&RouteMatch::headers>(one_or_more(
         {.key = "header",
+         .shown_to = Audience::admins,
          .max = 16,
          .doc = "The request must have all these headers: `Name`, `Name: value`, or `Name ~ regular expression`.",
          .example = R"("X-Canary: yes")"})),
     of_match<&RouteMatch::query>(one_or_more(
         {.key = "query",
+         .shown_to = Audience::admins,
          .max = 16,
          .doc = "The query must have all these parameters: `name`, `name=value`, or `name ~ regular expression`. They "
                 "are compared after decoding.",
          .example = R"("version=2")"})),
     of_match<&RouteMatch::clients>(
         one_or_more({.key = "client",
+                     .shown_to = Audience::everybody,
                      .doc = "The route is only for these clients, written as in `allow`. Others take another route.",
                      .example = R"("10.0.0.0/8")"})),
     of_match<&RouteMatch::priority>({.key = "priority",
@@ -97,6 +112,7 @@ constexpr std::array kMatchRows{
                                      .example = "10"}),
     of_action<&RouteAction::redirect>(
         {.key = "redirect",
+         .shown_to = Audience::admins,
          .min = 1,
          .max = 2048,
          .doc =
@@ -124,6 +140,7 @@ constexpr std::array kMatchRows{
          .example = R"("User-agent: *\nDisallow: /\n")"}),
     of_action<&RouteAction::webroot>(
         {.key = "webroot",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 1024,
          .doc =
@@ -140,6 +157,7 @@ constexpr std::array kMatchRows{
          .example = "true"}),
     of_action<&RouteAction::rewrite>(
         {.key = "rewrite",
+         .shown_to = Audience::admins,
          .min = 1,
          .max = 2048,
          .doc = "Replaces the part of the path that has matched. With `path_regex` or `${path}` it replaces the whole "
@@ -169,6 +187,7 @@ constexpr std::array kSettingRows{
          .example = "1048576"})),
     brief(member<To..., &RouteSettings::hash_by>(
         {.key = "hash_by",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 128,
          .doc = "The part of a request that the schedulers `sh` and `mh` hash in a route: `client`, `path`, `header "
@@ -185,6 +204,7 @@ constexpr std::array kSettingRows{
          .example = R"("ca")"})),
     brief(member<To..., &RouteSettings::tls, &ServerTls::name>(
         {.key = "server_name",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 253,
          .doc =
@@ -251,6 +271,7 @@ constexpr std::array kHeaderRows{
          .example = R"(["Server"])"})),
     brief(member<To..., &Rules::error_pages>(
         {.key = "error_pages",
+         .shown_to = Audience::admins,
          .min = 1,
          .max = 32,
          .doc =
@@ -264,6 +285,7 @@ template <auto... To>
 constexpr std::array kGuardRows{
     brief(member<To..., &Rules::allow>(one_or_more(
         {.key = "allow",
+         .shown_to = Audience::everybody,
          .doc =
              "Only these clients are served: addresses, networks, and the absolute paths of files that have one on "
              "each line. lvsd reads the files at each reload. A client must pass the rules of the service and those "
@@ -271,6 +293,7 @@ constexpr std::array kGuardRows{
          .example = R"(["10.0.0.0/8", "2001:db8::/32"])"}))),
     brief(member<To..., &Rules::deny>(
         one_or_more({.key = "deny",
+                     .shown_to = Audience::everybody,
                      .doc = "These clients are not served, even if they are in `allow`. It is written like `allow`.",
                      .example = R"(["10.66.0.0/16"])"}))),
     brief(member<To..., &Rules::needs_client_certificate>(
@@ -279,6 +302,7 @@ constexpr std::array kGuardRows{
          .example = "true"})),
     brief(member<To..., &Rules::rate_limit, &RateLimit::rate>(
         {.key = "rate_limit",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 32,
          .doc = "How many requests a client may send in a time. Further ones get status 429 with Retry-After, and do "
@@ -287,6 +311,7 @@ constexpr std::array kGuardRows{
          .example = R"("100/10s")"})),
     brief(member<To..., &Rules::rate_limit, &RateLimit::by>(
         {.key = "rate_limit_by",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 128,
          .doc = "The part of a request by which `rate_limit` counts, written as in `hash_by`. A client can choose all "
@@ -294,6 +319,7 @@ constexpr std::array kGuardRows{
          .example = R"("header X-Api-Key")"})),
     brief(member<To..., &Rules::rate_limit, &RateLimit::zone>(
         {.key = "rate_limit_zone",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = kMaxName,
          .doc = "All services and routes with the same zone and the same time in `rate_limit` share one count.",
@@ -301,6 +327,7 @@ constexpr std::array kGuardRows{
          .chars = kNameChars})),
     brief(member<To..., &Rules::rate_limit, &RateLimit::except>(
         one_or_more({.key = "rate_limit_except",
+                     .shown_to = Audience::everybody,
                      .doc = "Clients that have no limit, written as in `allow`.",
                      .example = R"(["10.0.0.0/8"])"}))),
 };
@@ -308,6 +335,7 @@ constexpr std::array kGuardRows{
 constexpr std::array kChoiceRows{
     of_action<&RouteAction::sticky_cookie>(
         {.key = "sticky_cookie",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = kMaxName,
          .doc =
@@ -339,6 +367,7 @@ constexpr std::array kServerRows{
                .doc = "Instead of `check`: a list of checks. `[]` means no checks.",
                .example = "[]"}),
     plain_key({.key = "group",
+               .shown_to = Audience::everybody,
                .type = ValueType::string,
                .min = 1,
                .max = kMaxName,

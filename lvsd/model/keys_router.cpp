@@ -23,6 +23,7 @@ bool is_polled(const Tracker& tracker) {
 
 constexpr std::array kRouter{
     local(member<&VirtualRouter::interface>({.key = "interface",
+                                             .shown_to = Audience::everybody,
                                              .required = true,
                                              .min = 1,
                                              .max = 15,
@@ -51,6 +52,7 @@ constexpr std::array kRouter{
                 "addresses: it always preempts, and its priority never changes.",
          .example = "150"})),
     plain_key({.key = "preferred",
+               .shown_to = Audience::everybody,
                .type = ValueType::string,
                .min = 1,
                .max = kMaxName,
@@ -202,6 +204,7 @@ constexpr std::array kAddress{
                .example = R"("192.0.2.10/24")"}),
     member<&VirtualAddress::device>(
         {.key = "dev",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 15,
          .doc = "The interface that gets the address. Default: the interface of the router. While it does not exist, "
@@ -212,6 +215,7 @@ constexpr std::array kAddress{
          .chars = kInterfaceChars}),
     member<&VirtualAddress::label>(
         {.key = "label",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 15,
          .doc = "Only with IPv4: a label for old tools. It must begin with the name of the interface.",
@@ -238,6 +242,7 @@ constexpr std::array kPeer{
 
 constexpr std::array kRoute{
     plain_key({.key = "to",
+               .shown_to = Audience::everybody,
                .type = ValueType::string,
                .required = true,
                .min = 1,
@@ -247,6 +252,7 @@ constexpr std::array kRoute{
     member<&Route::via>({.key = "via", .doc = "The next hop.", .example = R"("192.0.2.1")"}),
     member<&Route::device>(
         {.key = "dev",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 15,
          .doc = "The interface. Default: the one that reaches `via`, or the interface of the router without `via`. "
@@ -278,12 +284,14 @@ constexpr std::array kRule{
     member<&Rule::from>({.key = "from", .doc = "Packets from this address or prefix.", .example = R"("192.0.2.10")"}),
     member<&Rule::to>({.key = "to", .doc = "Packets to this address or prefix.", .example = R"("198.51.100.0/24")"}),
     member<&Rule::input>({.key = "iif",
+                          .shown_to = Audience::everybody,
                           .min = 1,
                           .max = 15,
                           .doc = "Packets that came in on this interface.",
                           .example = R"("eth1")",
                           .chars = kInterfaceChars}),
     member<&Rule::output>({.key = "oif",
+                           .shown_to = Audience::everybody,
                            .min = 1,
                            .max = 15,
                            .doc = "Packets of sockets bound to this interface.",
@@ -314,6 +322,7 @@ constexpr std::array kRule{
 
 constexpr std::array kTrack{
     member<&Track::tracker>({.key = "tracker",
+                             .shown_to = Audience::everybody,
                              .required = true,
                              .min = 1,
                              .max = kMaxName,
@@ -331,6 +340,7 @@ constexpr std::array kTrack{
 
 constexpr std::array kTracker{
     plain_key({.key = "interface",
+               .shown_to = Audience::everybody,
                .type = ValueType::string,
                .min = 1,
                .max = 15,
@@ -341,6 +351,7 @@ constexpr std::array kTracker{
                                .doc = "Only with `interface`: the interface must also have this address.",
                                .example = R"("10.0.0.2")"}),
     plain_key({.key = "file",
+               .shown_to = Audience::everybody,
                .type = ValueType::string,
                .min = 2,
                .max = 4095,
@@ -349,6 +360,7 @@ constexpr std::array kTracker{
                       "keeps its state.",
                .example = R"("/run/lvsd/ready")"}),
     plain_key({.key = "process",
+               .shown_to = Audience::everybody,
                .type = ValueType::string,
                .min = 1,
                .max = 255,
@@ -365,12 +377,14 @@ constexpr std::array kTracker{
                .example = R"(["/usr/local/bin/ready", "--quick"])"}),
     brief(inherited("`checker_user` of [global]",
                     member<&Tracker::user>({.key = "user",
+                                            .shown_to = Audience::everybody,
                                             .min = 1,
                                             .max = 32,
                                             .doc = "For `script`: the user the program runs as.",
                                             .example = R"("root")",
                                             .chars = kNameChars}))),
     plain_key({.key = "service",
+               .shown_to = Audience::everybody,
                .type = ValueType::string,
                .min = 1,
                .max = kMaxName,
@@ -378,6 +392,7 @@ constexpr std::array kTracker{
                .example = R"("web")",
                .chars = kNameChars}),
     plain_key({.key = "router",
+               .shown_to = Audience::everybody,
                .type = ValueType::string,
                .min = 1,
                .max = kMaxName,
@@ -426,6 +441,7 @@ constexpr std::array kTracker{
 
 constexpr std::array kSyncGroup{
     member<&SyncGroup::routers>({.key = "routers",
+                                 .shown_to = Audience::everybody,
                                  .required = true,
                                  .min = 1,
                                  .max = 1024,
@@ -440,6 +456,7 @@ constexpr std::array kCluster{
                 "other director is ready to take over and has the same configuration. VRRP does not need the link.",
          .example = "false"}),
     member<&Cluster::name>({.key = "name",
+                            .shown_to = Audience::everybody,
                             .min = 1,
                             .max = kMaxName,
                             .doc = "The name of this director, for [director.NAME], `preferred` and the status of the "
@@ -448,6 +465,7 @@ constexpr std::array kCluster{
                             .chars = kNameChars}),
     local(member<&Cluster::peers>(
         {.key = "peers",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 16,
          .doc = "Addresses of the directors; lvsd ignores its own. Needed only where multicast does "
@@ -462,6 +480,7 @@ constexpr std::array kCluster{
          .example = "8850"}),
     local(member<&Cluster::key_file>(
         {.key = "key_file",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 4096,
          .doc =
@@ -483,6 +502,7 @@ constexpr std::array kSync{
          .example = "false"}),
     local(member<&Sync::interface>(
         {.key = "interface",
+         .shown_to = Audience::everybody,
          .min = 1,
          .max = 15,
          .doc = "The network interface that leads to the other directors. The connections are not encrypted, and "

@@ -107,12 +107,14 @@ struct HttpRoute {
     std::string scheduler = "wrr";
     std::optional<std::vector<Check>> checks{};  // default of its servers; absent: that of the service
     std::vector<RouteServer> servers{};
+    std::uint32_t number = 0;  // from 1, among unnamed routes that differ only in secrets; 0: there is no such other
     friend bool operator==(const HttpRoute&, const HttpRoute&) = default;
 };
 
-// No two routes of a service have the same one.
+// No two routes of a service have the same one. It is public.
 [[nodiscard]] inline std::string name_of(const HttpRoute& route) {
-    return route.name.empty() ? name_of(route.match) : route.name;
+    if (!route.name.empty()) return route.name;
+    return name_of(route.match) + (route.number == 0 ? "" : " #" + std::to_string(route.number));
 }
 
 [[nodiscard]] inline bool takes_servers(const HttpRoute& route) {

@@ -118,8 +118,8 @@ std::string name_of(const RouteMatch& match) {
     if (match.ignores_case) add("", {"(any case)"});
     if (match.exact_host) add("", {"(exact host)"});
     add("", match.methods);
-    add("with ", match.headers);
-    add("?", match.query);
+    if (!match.headers.empty()) add("with ", {"header"});
+    if (!match.query.empty()) add("with ", {"query"});
     add("from ", match.clients.written);
     if (is_simple || out.size() <= kLongest) return out;
     return fmt::format("{:.80}...{:08x}", out, hash_of(out) >> 32U);

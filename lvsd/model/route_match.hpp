@@ -64,7 +64,7 @@ struct Condition {
 };
 [[nodiscard]] Condition parse_condition(std::string_view text, char equals);
 
-// "example.org/api/", "*/api* GET". It is the same only for equal matches, apart from their priority.
+// "example.org/api/", "*/api* GET". It leaves out the priority, and the secret items of `headers` and `query`.
 [[nodiscard]] std::string name_of(const RouteMatch& match);
 
 // True: `wide` certainly matches every request that `narrow` matches.

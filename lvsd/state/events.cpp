@@ -11,7 +11,7 @@ void cut(std::string& text) {
 }
 
 void bound(Event& event) {
-    for (auto* text : {&event.object, &event.message, &event.from, &event.to, &event.reason})
+    for (auto* text : {&event.object, &event.message, &event.log_message, &event.from, &event.to, &event.reason})
         cut(*text);
     if (event.details.size() > kMaxDetails) event.details.resize(kMaxDetails);
     for (auto& [name, value] : event.details)

@@ -45,7 +45,8 @@ struct Event {
     std::string from;     // state before and after, where there is one
     std::string to;
     std::string reason;
-    Details details;  // further fields: {"family", "ipv4"}
+    Details details;            // further fields: {"family", "ipv4"}
+    std::string log_message{};  // replaces `message` in the log, and only there, so it may quote secrets; empty: none
 
     [[nodiscard]] std::string_view name() const { return id->name; }
 };

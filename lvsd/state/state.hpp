@@ -415,6 +415,12 @@ struct Guard {  // the rules of a service or a route that can refuse a client, a
     return {rules.allow.written, rules.deny.written, rules.rate_limit.rate, rules.needs_client_certificate};
 }
 
+struct RouteSecrets {  // the values for which HttpRoute has kHidden
+    std::vector<std::string> headers{}, query{};
+    std::string redirect{}, rewrite{};
+    friend bool operator==(const RouteSecrets&, const RouteSecrets&) = default;
+};
+
 struct HttpRoute {
     std::string name;        // unique in its service
     std::string host, path;  // the first ones of the configuration; `host` is also its `sni`
@@ -430,6 +436,7 @@ struct HttpRoute {
     bool strips_prefix = false;
     std::uint16_t respond = 0;
     Responses responses{};
+    RouteSecrets secrets{};  // not in the JSON; see with_secrets()
     friend bool operator==(const HttpRoute&, const HttpRoute&) = default;
 };
 
@@ -492,6 +499,9 @@ struct Snapshot {
     std::vector<Certificate> certificates{};
     friend bool operator==(const Snapshot&, const Snapshot&) = default;
 };
+
+// The snapshot for admins: the secrets of its routes take the place of kHidden.
+[[nodiscard]] Snapshot with_secrets(Snapshot snapshot);
 
 // One screen of the state. Its size does not depend on the number of services.
 enum class Order : std::uint8_t { trouble, connections, bytes, name };  // the worst or the busiest first

@@ -74,8 +74,10 @@ private:
             std::ifstream file(path);
             return file ? std::optional(std::string{std::istreambuf_iterator<char>(file), {}}) : std::nullopt;
         };
-        const auto snapshot = fetch_snapshot(context);
-        if (!snapshot) return kFailed;
+        auto json = ask(context.source, {.method = "DescribeWithSecrets"});
+        if (!json) json = fetch_description(context.source);  // the caller is no admin
+        const auto snapshot = json ? state::parse_json(*json) : std::unexpected(json.error());
+        if (!snapshot) return report_error(snapshot.error());
         std::string out;
         for (const auto& service : snapshot->services) {
             if (service.routes.empty() ||

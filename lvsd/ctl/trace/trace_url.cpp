@@ -86,6 +86,11 @@ std::string route_text(const HttpRoute& route, const model::Precedence& preceden
                        precedence.conditions == 0 ? "" : ", and its conditions hold");
 }
 
+bool has_hidden_condition(const model::RouteMatch& match, std::string_view key) {
+    return (key == "header" && std::ranges::count(match.headers, kHidden) != 0) ||
+           (key == "query" && std::ranges::count(match.query, kHidden) != 0);
+}
+
 class UrlTrace {
 public:
     UrlTrace(const Url& url, const Service& service, const ReadText& read)
@@ -172,7 +177,9 @@ private:
         if (chosen) say(route_text(service_.routes[*chosen], own->second.precedence));
         for (const auto& [index, judgement] : all) {
             const auto& name = service_.routes[index].name;
-            if (judgement.obstacle == "client" && !url_.client)
+            if (has_hidden_condition(service_.routes[index].match, judgement.obstacle))
+                say(fmt::format("  perhaps {}: its `{}` is secret; run this as root", name, judgement.obstacle));
+            else if (judgement.obstacle == "client" && !url_.client)
                 say(fmt::format("  not {}: it is only for some clients; give one with --from", name));
             else if (!judgement.obstacle.empty() && judgement.obstacle != "path")
                 say(fmt::format("  not {}: the request does not meet its `{}`", name, judgement.obstacle));
@@ -207,7 +214,9 @@ private:
                                 .port = url_.port,
                                 .groups = &groups};
         std::optional target = head_.target;
-        if (route.strips_prefix || !route.rewrite.empty()) {
+        if (route.rewrite == kHidden) {
+            say("The path is rewritten; run this as root to see how.");
+        } else if (route.strips_prefix || !route.rewrite.empty()) {
             const proxy::PathRewrite rewrite({.strips_prefix = route.strips_prefix, .rewrite = route.rewrite},
                                              !route.match.regex.empty());
             target = rewrite.apply(values, matched, service_.merges_slashes);

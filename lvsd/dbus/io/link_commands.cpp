@@ -101,6 +101,17 @@ int carry_out_with_options(sd_bus_message* m, Command& command) {
 
 // ---- the manager ------------------------------------------------------------------------------------------
 
+int describe_with_secrets(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
+    auto& link = link_of(m);
+    const auto done = [&published = link.published(),
+                       reply = link.defer(m, send_answer)](const Polkit::Refusal& refusal) {
+        if (refusal) return reply(*refusal);
+        reply({state::to_json(state::with_secrets(published.objects->snapshot())), "", ""});
+    };
+    link.polkit().authorize(link, m, {kMayApply, "trace", "", false}, done);
+    return 1;
+}
+
 int plan(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
     const char* path = nullptr;
     if (const int r = sd_bus_message_read(m, "s", &path); r < 0) return r;
@@ -291,6 +302,7 @@ sd_bus_vtable method_row(const char* name, const char* arguments, const char* re
 std::vector<sd_bus_vtable> manager_commands() {
     constexpr const char* kOverrideNames = "target\0action\0weight\0timeout_us\0expires_us\0reason\0json\0";
     return {method("Plan", "s", "path\0json\0", plan),
+            method("DescribeWithSecrets", "", "json\0", describe_with_secrets),
             method("Apply", "sb", "path\0force\0json\0", apply<false>),
             method("ApplyWith", "sbsts", "path\0force\0scope\0confirm_us\0user\0json\0", apply<true>),
             method("Rollback", "usts", "number\0scope\0confirm_us\0user\0json\0", rollback),

@@ -65,7 +65,7 @@ ConfigLoaded read_all(const ReadConfig& request, const Places& places, const Fil
     const auto texts = bundle ? cluster::texts_of(*bundle, request.path) : config::Texts();
     if (request.files && !texts.contains(request.path))
         return {{.config = {},
-                 .diagnostics = {{request.path, 0, 0, "its text has not arrived"}},
+                 .diagnostics = {config::public_error(request.path, "its text has not arrived")},
                  .warnings = {},
                  .sources = {}}};
     auto loaded = load(request.path, sources.director, bundle ? &texts : nullptr);
@@ -119,9 +119,9 @@ void ConfigReader::read(const ReadConfig& request, const Files& in_force) {
         if (error || timer_.expiry() != due) return;
         blocking_worker_.reset();  // its thread may hang for ever
         ConfigLoaded late;
-        late.loaded.diagnostics.push_back({path, 0, 0,
-                                           "this file and those it names could not be read in " + to_string(kTimeout) +
-                                               "; check their disk or network file system"});
+        late.loaded.diagnostics.push_back(
+            config::public_error(path, "this file and those it names could not be read in " + to_string(kTimeout) +
+                                           "; check their disk or network file system"));
         done_(std::move(late));
     });
 }

@@ -277,7 +277,7 @@ void MainLoop::emit(events::Event event, Time when) {
     event.time = state::WallTime(Duration(wall_clock_ns_of(when)));
     const auto& told = stream_.append(std::move(event));
     ++stats_.events[told.name()];
-    log(told.level, *told.id, told.message, events::log_fields(told));
+    log(told.level, *told.id, told.log_message.empty() ? told.message : told.log_message, events::log_fields(told));
     bus_->on_event();
     notifier_.on_event(told);
     on_change();

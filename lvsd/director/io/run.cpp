@@ -78,7 +78,8 @@ void validate_needs(config::Loaded& loaded, const std::string& path) {
     for (const auto& service : loaded.config->services) {
         const auto refuse = [&](const std::string& fault) {
             if (!fault.empty())
-                errors.push_back({path, 0, 0, fmt::format("[virtual_service.{}] {}", service.name, fault)});
+                errors.push_back(
+                    config::public_error(path, fmt::format("[virtual_service.{}] {}", service.name, fault)));
         };
         const auto check = [&](const model::ServerTls& tls) {
             if (!tls.is_on || !seen.insert({tls.ca.path, tls.certificate.path, tls.key.path}).second) return;
@@ -109,7 +110,7 @@ config::Loaded load(const std::string& path, std::string_view director, const co
     validate_checks(*loaded.config, path, loaded.diagnostics);
     validate_needs(loaded, path);
     if (const auto key = read_key(loaded.config->cluster, ""); !key && (instead == nullptr || !is_missing(key)))
-        loaded.diagnostics.push_back({path, 0, 0, to_string(key.error())});
+        loaded.diagnostics.push_back(config::public_error(path, to_string(key.error())));
     if (!loaded.diagnostics.empty()) loaded.config.reset();
     return loaded;
 }

@@ -63,8 +63,11 @@ state::HttpRoute shown_route(const model::HttpRoute& route, const proxy::Counts&
     out.match = route.match;
     out.match.clients.sorted.clear();
     out.scheduler = route.scheduler;
-    out.redirect = action.redirect;
-    out.rewrite = action.rewrite;
+    out.secrets = {route.match.headers, route.match.query, action.redirect, action.rewrite};
+    std::ranges::fill(out.match.headers, kHidden);
+    std::ranges::fill(out.match.query, kHidden);
+    if (!action.redirect.empty()) out.redirect = kHidden;
+    if (!action.rewrite.empty()) out.rewrite = kHidden;
     out.strips_prefix = action.strips_prefix;
     out.respond = action.respond;
     out.guard = state::guard_of(route.rules);
@@ -121,8 +124,8 @@ proxy::Route route_of(const engine::ServiceStatus& status, std::size_t index, co
                       const Endpoint* sorry, const std::set<Endpoint>& ejected) {
     const auto& route = status.config->routes[index];
     proxy::Route out{
-        route.match, {}, route.action, route.rules, route.settings, scheduling_of(*status.config, route.scheduler),
-        route.name};
+        route.match,   {}, route.action, route.rules, route.settings, scheduling_of(*status.config, route.scheduler),
+        name_of(route)};
     out.scheduling.retries = true;
     out.scheduling.hashes_port = false;
     out.scheduling.persistence_route = out.key();

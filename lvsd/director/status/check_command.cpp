@@ -40,9 +40,9 @@ std::string check_command(const engine::CheckWanted& wanted, const engine::Serve
     const auto seconds = std::chrono::ceil<std::chrono::seconds>(check.timeout).count();
     if (check.kind == "tcp" && has_only(wanted, {"close"}))
         return fmt::format("nc -vz -w {} {} {}", seconds, to_string(wanted.target.address), wanted.target.port);
-    // curl would expand brackets and braces in a path. A query may have a secret, and every user can read the alerts.
+    // `path` is secret, and every user can read the alerts.
     if (check.kind == "http" && has_only(wanted, {"http", "path", "host", "status", "role"}) && text("http") != "2" &&
-        text("path").find_first_of("[{?") == std::string::npos)
+        text("path") == "/")
         return fmt::format("curl -sv -m {} {}{}", seconds,
                            text("host").empty() ? "" : "-H " + shell_word("Host: " + text("host")) + " ",
                            shell_word("http://" + to_string(wanted.target) + text("path")));

@@ -154,7 +154,8 @@ def test_a_tcp_proxy_follows_its_file_of_networks_at_a_reload_and_cuts_nobody(si
     assert session.recv(2) == b"s1"
     (site.folder / "blocked").write_text("no address\n")
     director.reload(site.text(keys))
-    assert "whose line 1 is no address" in director.status()["daemon"]["config"]["last_error"]
+    assert not director.status()["daemon"]["config"]["last_ok"]
+    wait_for(lambda: "whose line 1 is no address" in director.log(), 20, "the log says why")
     (site.folder / "blocked").write_text(f"{site.client}\n")
     director.accept(site.text(keys))
 

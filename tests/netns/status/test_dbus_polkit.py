@@ -186,6 +186,8 @@ def test_a_rule_holds_on_the_bus_and_on_the_socket(make_cluster, directory, mach
     for way in (private, system):
         wait_for(lambda: lvsctl(way, "apply").returncode == 0, DEADLINE, "the group may apply")
     config.write_text(SITE.replace("sesame", "sesame2"))
+    readers = ("plan", "trace http://example.org:8080/")
+    assert all("sesame" in lvsctl(way, words).stdout for way in (private, system) for words in readers)
 
     (machine.local_rules / "10-drains.rules").write_text(ONLY_DRAINS)
     wait_for(lambda: "polkit does not" in lvsctl(system, "confirm").stderr, DEADLINE, "polkitd has read the rule")
@@ -193,6 +195,9 @@ def test_a_rule_holds_on_the_bus_and_on_the_socket(make_cluster, directory, mach
         for words in ("apply", f"apply {config}", f"plan {config}", "reload", "rollback", "confirm", "leave", "hold web",
                       "disable site/127.0.0.1:8001", "server add site/127.0.0.1:8003", "drain 127.0.0.1:8002"):
             assert "polkit does not allow it" in lvsctl(way, words).stderr, (way, words)
+        for words in readers:
+            shown = lvsctl(way, words).stdout
+            assert "site" in shown and "sesame" not in shown
         assert lvsctl(way, "drain site/127.0.0.1:8001 --wait").returncode == 0
         assert "root" in lvsctl(way, "cluster init").stderr and "root" in lvsctl(way, "apply", ULF).stderr
 

@@ -68,7 +68,7 @@ TEST(HttpRegex, TextAndPatternAreBothNeeded) {
     EXPECT_EQ(ProbeRun("http", both).connect().say("HTTP/1.1 200 OK\r\n\r\none two").close().result(),
               "ok: got 200 with a matching body");
     EXPECT_EQ(ProbeRun("http", both).connect().say("HTTP/1.1 200 OK\r\n\r\ntwo").close().result(),
-              "failed: expected 'one' in the body, got 'two'");
+              "failed: expected the text of `body`, got 'two'");
 }
 
 TEST(HttpRegex, AnExplodingSearchEnds) {

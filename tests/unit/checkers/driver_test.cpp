@@ -138,7 +138,7 @@ TEST_F(DriverTest, AHugeBodyIsCutOff) {
     auto check = spec(server.endpoint());
     check.params["body"] = std::string("not there");
     const auto status = result_of(check);
-    EXPECT_TRUE(status.reason.starts_with("expected 'not there' in the body, got 'xxxx")) << status.reason;
+    EXPECT_TRUE(status.reason.starts_with("expected the text of `body`, got 'xxxx")) << status.reason;
 }
 
 TEST_F(DriverTest, AResetIsNamed) {

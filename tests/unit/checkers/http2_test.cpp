@@ -100,15 +100,15 @@ TEST(Http2, FindsTheTextInTheBody) {
     const auto params = version_2({{"body", "all well"s}});
     EXPECT_EQ(evaluate("http", params, {.body = "<p>all well</p>"}), "ok: got 200 with the expected text");
     EXPECT_EQ(evaluate("http", params, {.body = "<p>all wel</p>"}),
-              "failed: expected 'all well' in the body, got '<p>all wel</p>'");
+              "failed: expected the text of `body`, got '<p>all wel</p>'");
     EXPECT_EQ(evaluate("http", params, {.body = "", .trailer = {{"x", "y"}}}),
-              "failed: expected 'all well' in the body, got ''");
+              "failed: expected the text of `body`, got ''");
 }
 
 TEST(Http2, ABodyLargerThanTheWindowIsReadToTheBound) {
     const auto params = version_2({{"body", "not there"s}});
     const auto result = evaluate("http", params, {.body = std::string(200'000, 'x')});
-    EXPECT_TRUE(result.starts_with("failed: expected 'not there' in the body, got 'xxx")) << result;
+    EXPECT_TRUE(result.starts_with("failed: expected the text of `body`, got 'xxx")) << result;
 }
 
 TEST(Http2, NamesAServerThatSpeaksSomethingElse) {

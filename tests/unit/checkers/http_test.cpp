@@ -66,8 +66,8 @@ TEST(Http, AcceptsTheStatusesAskedFor) {
 TEST(Http, FindsTheTextInTheBody) {
     EXPECT_EQ(evaluate(kWithBody, answer("200 OK", "<p>all well</p>")), "ok: got 200 with the expected text");
     EXPECT_EQ(evaluate(kWithBody, answer("200 OK", "<p>all wel</p>\nmore")),
-              "failed: expected 'all well' in the body, got '<p>all wel</p>'");
-    EXPECT_EQ(evaluate(kWithBody, answer("200 OK")), "failed: expected 'all well' in the body, got ''");
+              "failed: expected the text of `body`, got '<p>all wel</p>'");
+    EXPECT_EQ(evaluate(kWithBody, answer("200 OK")), "failed: expected the text of `body`, got ''");
     EXPECT_EQ(evaluate(kWithBody, answer("500 Oops", "all well")), "failed: expected 200-299, got 500");
     EXPECT_EQ(evaluate(kWithBody, "HTTP/1.1 200 OK\r\nContent-Length: 20\r\n\r\nall wel"), "undecided");
     EXPECT_EQ(evaluate(kWithBody, "HTTP/1.1 200 OK\r\nContent-Length: 20\r\n\r\nall wel", true),
@@ -76,7 +76,7 @@ TEST(Http, FindsTheTextInTheBody) {
 
 TEST(Http, ReadsABodyThatEndsWithTheConnection) {
     EXPECT_EQ(evaluate(kWithBody, "HTTP/1.1 200 OK\r\n\r\nnot so well", true),
-              "failed: expected 'all well' in the body, got 'not so well'");
+              "failed: expected the text of `body`, got 'not so well'");
     EXPECT_EQ(evaluate(kWithBody, "HTTP/1.1 200 OK\r\n\r\nit is all well", true), "ok: got 200 with the expected text");
 }
 
@@ -85,7 +85,7 @@ TEST(Http, ReadsAChunkedBody) {
     EXPECT_EQ(evaluate(kWithBody, head + "4;a=b\r\nall \r\n4\r\nwell\r\n0\r\n\r\n"),
               "ok: got 200 with the expected text");
     EXPECT_EQ(evaluate(kWithBody, head + "4\r\nall \r\n0\r\nTrailer: x\r\n\r\n"),
-              "failed: expected 'all well' in the body, got 'all '");
+              "failed: expected the text of `body`, got 'all '");
     EXPECT_TRUE(evaluate(kWithBody, head + "zz\r\nall well\r\n").starts_with("failed: not a valid HTTP response: "));
 }
 
@@ -142,7 +142,7 @@ TEST(Http, AHugeBodyIsNotReadToItsEnd) {
     const auto body = std::string(Http1Exchange::kMaxBody - 8, 'x') + "all well";
     EXPECT_EQ(evaluate(kWithBody, "HTTP/1.1 200 OK\r\n\r\n" + body), "ok: got 200 with the expected text");
     EXPECT_TRUE(evaluate(kWithBody, "HTTP/1.1 200 OK\r\n\r\nx" + body)
-                    .starts_with("failed: expected 'all well' in the body, got 'xxx"));
+                    .starts_with("failed: expected the text of `body`, got 'xxx"));
     EXPECT_EQ(evaluate({}, "HTTP/1.1 200 OK\r\nContent-Length: 99999999999\r\n\r\n"), "ok: got 200");
 }
 
@@ -152,7 +152,8 @@ TEST(Http, SmallChunksCannotGoOnForEver) {
     while (bytes.size() < std::size_t{600} * 1024)
         bytes += chunk;
     ProbeRun run("http", kWithBody);
-    EXPECT_TRUE(run.connect().say(bytes, 4096).result().starts_with("failed: expected 'all well'")) << run.result();
+    EXPECT_TRUE(run.connect().say(bytes, 4096).result().starts_with("failed: expected the text of `body`"))
+        << run.result();
 }
 
 TEST(Http, SaysHowFarItCame) {

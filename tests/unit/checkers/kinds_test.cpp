@@ -37,7 +37,8 @@ TEST(Udp, WithoutAnExpectationSilenceIsFineAndRefusalIsNot) {
 TEST(Udp, WaitsForTheExpectedAnswer) {
     const Params params{{"expect", std::string("pong")}};
     EXPECT_EQ(ProbeRun("udp", params).connect().say("bang").say("a pong").result(), "ok: got the expected response");
-    EXPECT_EQ(ProbeRun("udp", params).connect().say("bang").deadline().result(), "failed: expected 'pong', got 'bang'");
+    EXPECT_EQ(ProbeRun("udp", params).connect().say("bang").deadline().result(),
+              "failed: expected the text of `expect`, got 'bang'");
     EXPECT_EQ(ProbeRun("udp", params).connect().deadline().result(), "failed: no response in 500 ms");
     EXPECT_EQ(ProbeRun("udp", {{"reply", true}}).connect().deadline().result(), "failed: no response in 500 ms");
     EXPECT_EQ(ProbeRun("udp", {{"reply", true}}).connect().say("x").result(), "ok: answered");

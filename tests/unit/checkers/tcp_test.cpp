@@ -40,9 +40,9 @@ TEST(Tcp, SendsAndExpectsWhateverThePieces) {
 
 TEST(Tcp, NamesTheWrongAnswer) {
     EXPECT_EQ(ProbeRun("tcp", kPing).connect().say("-ERR no\x07\r\nmore").close().result(),
-              "failed: expected '+PONG', got '-ERR no.' before the end");
+              "failed: expected the text of `expect`, got '-ERR no.' before the end");
     EXPECT_EQ(ProbeRun("tcp", kPing).connect().say("-ERR").deadline().result(),
-              "failed: expected '+PONG', got '-ERR' in 500 ms");
+              "failed: expected the text of `expect`, got '-ERR' in 500 ms");
     EXPECT_EQ(ProbeRun("tcp", kPing).connect().deadline().result(), "failed: no response in 500 ms");
     EXPECT_EQ(ProbeRun("tcp", kPing).connect().close().result(), "failed: connection closed before any response");
     EXPECT_EQ(ProbeRun("tcp", kPing).connect().error(ECONNRESET).result(),
@@ -52,8 +52,9 @@ TEST(Tcp, NamesTheWrongAnswer) {
 TEST(Tcp, LooksAtTheFirst16KiBOnly) {
     const std::string noise(16384 - 5, 'x');
     EXPECT_EQ(ProbeRun("tcp", kPing).connect().say(noise).say("+PONG").result(), "ok: got the expected text");
-    EXPECT_EQ(ProbeRun("tcp", kPing).connect().say(noise + "x").say("+PONG").result(),
-              "failed: expected '+PONG', got 'xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx'... in the first 16 KiB");
+    EXPECT_EQ(
+        ProbeRun("tcp", kPing).connect().say(noise + "x").say("+PONG").result(),
+        "failed: expected the text of `expect`, got 'xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx'... in the first 16 KiB");
 }
 
 TEST(Tcp, WithSendAloneAnyAnswerWillDo) {

@@ -216,9 +216,9 @@ TEST(Routes, NameTheKeysWhoseFilesHaveChanged) {
             .services.at(0);
     };
     const auto before = service_with("10.0.0.1");
-    EXPECT_EQ(to_string(changed_keys(&before, service_with("10.0.0.2"), test::kKinds).at(0)),
+    EXPECT_EQ(to_string(changed_keys(&before, service_with("10.0.0.2"), test::kKinds, Audience::admins).at(0)),
               "route *: deny: the former file -> the changed file");
-    EXPECT_TRUE(changed_keys(&before, service_with("10.0.0.1 # a comment"), test::kKinds).empty());
+    EXPECT_TRUE(changed_keys(&before, service_with("10.0.0.1 # a comment"), test::kKinds, Audience::admins).empty());
 }
 
 TEST(TcpProxy, IsReadAndPrinted) {

@@ -35,7 +35,7 @@ Compared compare_disk(const std::string& path, const config::Sources& in_force) 
     if (is_in_force(path, in_force)) return {};
     auto loaded = load(path, in_force.director);
     Compared out;
-    if (!loaded.diagnostics.empty()) out.found.error = config::to_string(loaded.diagnostics.front());
+    if (!loaded.diagnostics.empty()) out.found.error = text_for(Audience::everybody, loaded.diagnostics.front());
     std::int64_t newest = 0;
     struct stat about {};
     for (auto& file : loaded.sources.files) {
