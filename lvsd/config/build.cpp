@@ -386,6 +386,10 @@ Draft build(const Value& root, std::span<const KindSpec> kinds, const ReadFile& 
             build_named(entry, out.sync_groups, report, build_sync_group);
         } else if (entry.key == "tracker") {
             build_named(entry, out.trackers, report, build_tracker);
+        } else if (entry.key == "unsafe_import") {
+            report.add(entry.place,
+                       "the import could not translate a protection, so this file may admit more than the original; "
+                       "resolve each comment with UNSAFE, then remove `unsafe_import`");
         } else {
             build_singleton(entry, out.config, report);
         }

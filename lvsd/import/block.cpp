@@ -140,7 +140,7 @@ private:
                 {}, {}, fmt::format("this is the file of host {}, without the @ lines for other hosts", options_.host));
         }
         if (line.starts_with('~')) {
-            draft_.warn(place, {}, "lines that begin with ~SEQ or ~LST are left out; write them out");
+            draft_.unsafe(place, {}, "lines that begin with ~SEQ or ~LST are left out; write them out");
             return;
         }
         if (define(line)) return;
@@ -151,9 +151,10 @@ private:
             return;
         }
         if (line.find("${_") != std::string_view::npos)
-            draft_.warn(place, {},
-                        "keepalived takes ${_ENV NAME} from its environment and draws ${_RANDOM} when it starts; write "
-                        "the value");
+            draft_.unsafe(
+                place, {},
+                "keepalived takes ${_ENV NAME} from its environment and draws ${_RANDOM} when it starts; write "
+                "the value");
         while (!line.empty() && !has_stopped_) {
             const auto brace = find_unquoted(line, "{}");
             add_words(trim(line.substr(0, brace)), place);
@@ -164,7 +165,7 @@ private:
 
     void stop(Place place) {
         has_stopped_ = true;
-        draft_.warn(place, {}, "the file is too large or includes itself; the rest is left out");
+        draft_.unsafe(place, {}, "the file is too large or includes itself; the rest is left out");
     }
 
     // ---- hosts, parameters, files
@@ -228,7 +229,7 @@ private:
         const auto path = pattern.starts_with('/') ? pattern : folder_ + pattern;
         const auto found = options_.read_files ? options_.read_files(path) : std::vector<SourceFile>();
         if (found.empty())
-            draft_.warn(place, {}, fmt::format("the included file {} cannot be read and is left out", path));
+            draft_.unsafe(place, {}, fmt::format("the included file {} cannot be read and is left out", path));
         for (const auto& file : found) {
             if (++files_ > kMaxFiles || depth >= kMaxNesting) return stop(place), true;
             read_file(file, depth + 1);

@@ -34,11 +34,15 @@ struct Mail {
     std::set<std::string> only{};  // "vrrp-state/ROUTER", "server-state/SERVICE/SERVER"; empty: it sends none
 };
 
+class Statement;
+
 class Draft {
 public:
     model::Config config;
     std::vector<Mail> mails;
     bool is_recognised = true;  // false: the text has words, but none of its format
+    // Whether the loss of a statement, or of one of its words, is unsafe. Null: the present format has no access rules.
+    bool (*may_protect)(const Statement&) = nullptr;
 
     std::uint32_t add_file(const std::string& path);
     [[nodiscard]] const std::string& file(std::uint32_t number) const { return files_.at(number); }
@@ -47,6 +51,12 @@ public:
     void note(Place place, const Target& target, std::string text) { add(place, target, false, std::move(text)); }
     // Adds a remark that the result behaves differently from the original, or lacks a feature.
     void warn(Place place, const Target& target, std::string text) { add(place, target, true, std::move(text)); }
+    // Adds a remark that the result may admit something that the original refused. lvsd then refuses the result.
+    void unsafe(Place place, const Target& target, const std::string& text) {
+        is_unsafe_ = true;
+        warn(place, target, "UNSAFE: " + text);
+    }
+    [[nodiscard]] bool is_unsafe() const { return is_unsafe_; }
 
     [[nodiscard]] static std::string valid_name(std::string_view wanted);
     // A valid name like `wanted` that no other object of the section has.
@@ -59,6 +69,7 @@ public:
 private:
     void add(Place place, const Target& target, bool matters, std::string text);
 
+    bool is_unsafe_ = false;
     std::vector<std::string> files_;
     std::vector<Remark> remarks_;
     std::vector<config::Comment> comments_;

@@ -24,6 +24,9 @@ void add_complaints(const std::vector<config::Diagnostic>& diagnostics, Imported
 }
 
 std::vector<Statement> translate(Format format, const SourceFile& file, const Options& options, Draft& draft) {
+    draft.may_protect = format == Format::haproxy      ? may_protect_in_haproxy
+                        : format == Format::keepalived ? may_protect_in_keepalived
+                                                       : nullptr;
     if (format == Format::keepalived) return import_keepalived(file, options, draft);
     if (format == Format::haproxy) return import_haproxy(file, options, draft);
     return format == Format::ldirectord ? import_ldirectord(file, draft) : import_ipvsadm(file, draft);
@@ -75,6 +78,7 @@ Imported import_texts(const std::vector<std::pair<Format, SourceFile>>& files, s
         return std::move(found.front().text);
     };
     Imported out{as_utf8(config::print_brief(draft.config, kinds, draft.comments())), draft.remarks()};
+    if (draft.is_unsafe()) out.toml.insert(0, "unsafe_import = true\n");
     const auto parsed = config::parse(out.toml, "lvsd.toml", kinds, read_file);
     out.is_valid = parsed.config.has_value();
     out.is_recognised = is_recognised;

@@ -9,6 +9,8 @@
 //
 // No word of the input vanishes: it is translated, or a remark explains it. statement.hpp has the account.
 //
+// The import fails closed. If it may have lost a protection, the result has the key `unsafe_import`, which lvsd refuses.
+//
 // A Draft is a model::Config under construction. config::print_brief() writes it, and config::parse() reads the result
 // again as `lvsd --check` does. If lvsd refuses the result, comments at its top list the errors.
 //

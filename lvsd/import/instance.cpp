@@ -251,9 +251,9 @@ void settle_preemption(Instance& out) {
                   "more may take over in spite of nopreempt");
     const bool accepts = out.accepts.value_or(!*out.is_strict) && !(*out.is_strict && router.version == 2);
     if (!accepts && !out.is_owner())
-        out.scope.warn(place, fmt::format("{}: keepalived drops packets for the virtual addresses, and lvsd accepts "
-                                          "them; a firewall rule can drop them",
-                                          *out.is_strict ? "vrrp_strict, strict_mode" : "no_accept"));
+        out.scope.unsafe(place, fmt::format("{}: keepalived drops packets for the virtual addresses, and lvsd accepts "
+                                            "them; a firewall rule can drop them",
+                                            *out.is_strict ? "vrrp_strict, strict_mode" : "no_accept"));
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 
+#include "lvsd/import/formats.hpp"
 #include "lvsd/import/keepalived.hpp"
 
 namespace lvs::import_from {
@@ -184,6 +185,19 @@ void drop_unknown(const Statement& statement, Block block, const Handlers& handl
 }
 
 }  // namespace
+
+bool may_protect_in_keepalived(const Statement& statement) {
+    const auto& word = statement.keyword();
+    const auto is_permissive = [](const Statement& each) {
+        return each.keyword() == "mode" && each.peek() == "permissive";
+    };
+    if (word == "auth_hmac") return std::ranges::none_of(statement.block, is_permissive);
+    // A startup script often loads a firewall.
+    if (is_among(word, "net_namespace net_namespace_ipvs vrf startup_script")) return true;
+    for (std::size_t at = 0; at < statement.size(); ++at)
+        if (is_among(statement.peek(at), "AH blackhole prohibit unreachable min_ttl max_ttl")) return true;
+    return std::ranges::any_of(statement.block, may_protect_in_keepalived);
+}
 
 bool is_keyword(std::string_view word, Block block) {
     return find_keywords(word, block) != nullptr;

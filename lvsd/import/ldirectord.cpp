@@ -189,7 +189,7 @@ private:
         auto type = text("checktype");
         if (type == "on") return std::nullopt;
         if (type == "off") {
-            scope_.warn(source_.place, "checktype=off keeps all servers out; here they are used without a check");
+            scope_.unsafe(source_.place, "checktype=off keeps all servers out; here they are used without a check");
             return std::nullopt;
         }
         if (!type.empty() && !is_among(type, "negotiate connect ping external external-perl"))
@@ -402,7 +402,7 @@ std::vector<Statement> read_settings(const SourceFile& file, Draft& draft) {
     std::vector<Statement> out;
     for (const auto text : lines_of(file.text)) {
         if (++place.line > kMaxStatements) {
-            draft.warn(place, {}, "the file is too long; the rest is left out");
+            draft.unsafe(place, {}, "the file is too long; the rest is left out");
             break;
         }
         const bool is_inner = (text.starts_with(' ') || text.starts_with('\t')) && !out.empty() && out.back().has_block;

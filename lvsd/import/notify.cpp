@@ -101,10 +101,12 @@ void warn_if_disabled(const Words& argv, const std::string& user, Place place, c
         why = "enable_script_security needs script_user or a user keepalived_script";
     else if (globals.has_script_security && runs_as == "root" && state == ProgramState::writable)
         why = "other users than root can change it";
-    if (!why.empty())
-        scope.warn(place, fmt::format("keepalived disables {} and goes on without it, because {}. lvsd tries to run "
-                                      "it, and a failure counts; fix it or remove it",
-                                      program, why));
+    if (why.empty()) return;
+    const auto text = fmt::format(
+        "keepalived disables {} and goes on without it, because {}. lvsd tries to run "
+        "it, and a failure counts; fix it or remove it",
+        program, why);
+    globals.has_script_security&& state != ProgramState::missing ? scope.unsafe(place, text) : scope.warn(place, text);
 }
 
 void add_program(Programs& programs, std::string when, const Statement& statement, const Globals& globals,

@@ -51,10 +51,17 @@ std::string Statement::text() const {
     return backquoted(out);
 }
 
+void Scope::report_loss(const Statement& statement, const std::string& text) const {
+    if (draft_->may_protect != nullptr && draft_->may_protect(statement))
+        unsafe(statement.place, text);
+    else
+        warn(statement.place, text);
+}
+
 void Scope::drop(const Statement& statement, bool matters, std::string text) const {
     statement.take_all();
     if (matters)
-        warn(statement.place, std::move(text));
+        report_loss(statement, text);
     else
         note(statement.place, std::move(text));
 }
@@ -92,9 +99,10 @@ void report_untaken(const std::vector<Statement>& statements, Draft& draft) {
         for (std::size_t i = 1; i < statement.size(); ++i)
             if (!statement.is_taken(i)) rest += " " + statement.peek(i);
         if (!rest.empty())
-            draft.warn(statement.place, {},
-                       fmt::format("{} of {} is left out",
-                                   has_secret(statement) ? "a word" : backquoted(rest.substr(1)), statement.text()));
+            Scope(draft).report_loss(
+                statement,
+                fmt::format("{} of {} is left out", has_secret(statement) ? "a word" : backquoted(rest.substr(1)),
+                            statement.text()));
         report_untaken(statement.block, draft);
     }
 }

@@ -5,6 +5,7 @@
 // A word leaves the account in two ways only. A translation takes it, or a Scope drops its statement, which always adds
 // a remark. report_untaken() turns every other word into a LOOK. So a translation that does not know an argument, or
 // cannot parse it, only has to leave it alone. Statements cannot be copied: a copy would have an account of its own.
+// The LOOK for a lost word makes the result unsafe if Draft::may_protect says so.
 #pragma once
 
 #include <string>
@@ -54,6 +55,8 @@ public:
     // As in Draft. These take no word.
     void note(Place place, std::string text) const { draft_->note(place, target_, std::move(text)); }
     void warn(Place place, std::string text) const { draft_->warn(place, target_, std::move(text)); }
+    void unsafe(Place place, const std::string& text) const { draft_->unsafe(place, target_, text); }
+    void report_loss(const Statement& statement, const std::string& text) const;  // warn() or unsafe()
 
     // These take all words of the statement and of its block.
     void drop(const Statement& statement, bool matters, std::string text) const;

@@ -18,7 +18,7 @@ constexpr std::size_t kMaxTerms = 256;
 
 // "req.hdr(host),field(1,:),lower"
 struct Sample {
-    std::string fetch, argument;
+    std::string fetch, argument, variable;
     bool is_lower = false, is_without_port = false;
     bool is_known = true;  // it has no other converter
 
@@ -26,11 +26,12 @@ struct Sample {
 };
 
 Sample parse_sample(std::string text, const File& file) {
+    Sample out;
     if (text.starts_with("var(")) {
-        const auto found = file.variables.find(text.substr(4, text.find(')') - 4));
+        out.variable = text.substr(4, text.find(')') - 4);
+        const auto found = file.variables.find(out.variable);
         if (found != file.variables.end()) text.replace(0, text.find(')') + 1, found->second);
     }
-    Sample out;
     const auto end = std::min(text.find_first_of("(,"), text.size());
     out.fetch = text.substr(0, end);
     for (const auto* prefix : {"req.", "req_"})
@@ -49,19 +50,26 @@ Sample parse_sample(std::string text, const File& file) {
     if (out.is_host())
         out.is_without_port =
             takes(",field(1,:)") || takes(",word(1,:)") || takes(",host_only") || takes(",regsub(:[0-9]+$,)");
-    out.is_known = text.empty();
+    // A variable has only the last value of a header, but an ACL tests all of them.
+    out.is_known = text.empty() && (out.variable.empty() || out.is_host() || is_among(out.fetch, "path method"));
     return out;
 }
 
 struct Patterns {
-    std::string method;  // "str", "beg", "found"
+    std::string method;  // "str", "beg", "found"; empty: that of the fetch
     bool ignores_case = false;
     Words values{}, files{};
+
+    [[nodiscard]] bool has_any(std::initializer_list<std::string_view> parts) const {
+        return std::ranges::any_of(values, [parts](const std::string& value) {
+            return std::ranges::any_of(parts, [&value](std::string_view part) { return value.contains(part); });
+        });
+    }
 };
 
 // Takes the method from a name such as "path_beg".
 std::optional<Patterns> parse_patterns(Sample& sample, std::span<const std::string> words) {
-    Patterns out{"str"};
+    Patterns out{""};
     if (const auto bar = sample.fetch.rfind('_');
         bar != std::string::npos && is_among(sample.fetch.substr(bar + 1), "beg end sub reg dir dom")) {
         out.method = sample.fetch.substr(bar + 1);
@@ -70,6 +78,7 @@ std::optional<Patterns> parse_patterns(Sample& sample, std::span<const std::stri
     std::size_t at = 0;
     for (; at < words.size() && words[at].starts_with('-'); ++at) {
         const auto& flag = words[at];
+        if (flag == "-i" && !out.ignores_case && !out.files.empty()) return std::nullopt;  // it is not for these files
         const bool has_value = (flag == "-m" || flag == "-f") && ++at < words.size();
         if (has_value) flag == "-m" ? void(out.method = words[at]) : out.files.push_back(words[at]);
         out.ignores_case |= flag == "-i";
@@ -93,7 +102,7 @@ std::optional<std::string> regex_of(const Patterns& patterns, bool has_commas, s
                             ? value
                             : regex_for(value.substr(first, value.find_last_not_of(delimiters) + 1 - first)));
     }
-    const std::string begin = has_commas ? "(?:^|,) *" : "^", end = has_commas ? " *(?:,|$)" : std::string(after);
+    const std::string begin = has_commas ? "(?:^|,)\\s*" : "^", end = has_commas ? "\\s*(?:,|$)" : std::string(after);
     const std::map<std::string, std::pair<std::string, std::string>> frames{{"str", {begin, end}},
                                                                             {"beg", {begin, ""}},
                                                                             {"end", {"", end}},
@@ -119,6 +128,8 @@ bool read_paths(const Patterns& patterns, Test& out) {
     auto& match = out.set.match;
     out.reads_path = true;
     if (patterns.method == "found") return true;
+    if (patterns.has_any({"//", "/./", "..", "\\.\\.", "%", "/{2", ".{2"}))
+        out.doubt = "lvsd normalises a path before it compares it";
     if (is_among(patterns.method, "str beg end") && are_paths(patterns)) {
         (patterns.method == "str"   ? match.exact_paths
          : patterns.method == "beg" ? match.prefixes
@@ -146,17 +157,32 @@ Words as_hosts(const Patterns& patterns, bool may_have_port) {
     return out;
 }
 
+// Whether regex_of() finds in a whole line exactly the matches that HAProxy finds in the members of its list.
+bool fits_lists(const Patterns& patterns) {
+    if (patterns.has_any({",", "\""}) || is_among(patterns.method, "dir dom")) return false;
+    return patterns.method != "reg" || !patterns.has_any({"^", "$", ".", "[", "\\", "(?"});
+}
+
 bool read_header(const Sample& sample, const Patterns& patterns, Test& out) {
     auto& match = out.set.match;
     const auto& name = sample.argument;
     out.header = lower(name);
     if (name.empty() || name.contains(',')) return false;
+    // lvsd-proxy removes the headers about the connection before it finds the route. Only an upgrade stays.
+    const bool is_upgrade = patterns.values.size() == 1 && lower(patterns.values.front()) == "upgrade";
+    if (is_among(out.header, "transfer-encoding te keep-alive proxy-connection") ||
+        (out.header == "connection" && !is_upgrade))
+        return false;
     if (patterns.method == "found") {
         match.headers = {name};
         return true;
     }
-    const auto regex =
-        regex_of(patterns, sample.fetch == "hdr" && !sample.is_host(), sample.is_without_port ? "(?::|$)" : "$");
+    const bool is_list = sample.fetch == "hdr" && !sample.is_host();
+    if (is_list && !fits_lists(patterns))
+        out.doubt = "lvsd compares the whole line of the header, and not each value between its commas";
+    if (sample.is_without_port && (is_among(patterns.method, "reg dir") || patterns.has_any({":"})))
+        out.doubt = "lvsd compares the header Host with its port";
+    const auto regex = regex_of(patterns, is_list, sample.is_without_port ? "(?::|$)" : "$");
     if (!regex) return false;
     out.reads_host_name =
         sample.is_host() && patterns.ignores_case && (sample.is_without_port || patterns.method == "dom");
@@ -176,6 +202,7 @@ bool read_parameter(const Sample& sample, Patterns patterns, Test& out) {
     if (name.empty() || name.contains(',')) return false;
     if (sample.fetch.starts_with("url")) {
         const auto regex = regex_of(patterns, false);
+        out.doubt = "unlike HAProxy, lvsd decodes a query, and does not split it at \";\"";
         out.set.match.query = {is_found ? name : fmt::format("{} ~ {}", name, regex.value_or(""))};
         return is_found || regex;
     }
@@ -183,8 +210,9 @@ bool read_parameter(const Sample& sample, Patterns patterns, Test& out) {
     if (!is_found && !is_among(patterns.method, "str beg")) return false;
     std::ranges::transform(patterns.values, patterns.values.begin(), regex_for);
     const auto values =
-        is_found ? "" : any_of("", patterns.values, patterns.method == "str" ? "(?:;|$)" : "", patterns.ignores_case);
-    out.set.match.headers = {fmt::format("Cookie ~ (?:^|; *){}={}", regex_for(name), values)};
+        is_found ? ""
+                 : any_of("", patterns.values, patterns.method == "str" ? "\\s*(?:[;,]|$)" : "", patterns.ignores_case);
+    out.set.match.headers = {fmt::format("Cookie ~ (?:^|[;,])\\s*{}\\s*=\\s*{}", regex_for(name), values)};
     return true;
 }
 
@@ -205,11 +233,10 @@ bool read_counter(const Sample& sample, const Patterns& patterns, Test& out) {
     out.counter = owner == "src" ? "" : owner == "sc" ? sample.argument.substr(0, comma) : owner.substr(2);
     out.table = owner == "sc" ? sample.argument.substr(std::min(comma + 1, sample.argument.size())) : sample.argument;
     out.above = *above;
-    out.kind = name == "http_req_rate"                      ? Kind::request_rate
-               : name == "conn_rate"                        ? Kind::connection_rate
-               : name == "conn_cur"                         ? Kind::connections
-               : name.starts_with("get_gpc") && *above >= 0 ? Kind::never
-                                                            : Kind::unknown;  // a rule that raises it gets a remark
+    out.kind = name == "http_req_rate" ? Kind::request_rate
+               : name == "conn_rate"   ? Kind::connection_rate
+               : name == "conn_cur"    ? Kind::connections
+                                       : Kind::unknown;
     return out.kind != Kind::unknown;
 }
 
@@ -237,6 +264,11 @@ bool read_clients(const Patterns& patterns, const File& file, Test& out) {
                                                : value;
         const auto network = parse_prefix(text);
         if (!network) return false;
+        // HAProxy also compares an IPv4 client with IPv6 networks, as ::ffff:192.0.2.1.
+        const auto mapped = *parse_prefix("::ffff:0:0/96");
+        if ((contains(mapped, network->address) || contains(*network, mapped.address)) &&
+            std::ranges::count(patterns.values, "0.0.0.0/0") == 0)
+            return false;
         networks.push_back(*network);
         clients.written.push_back(text);
     }
@@ -261,15 +293,19 @@ bool read_names(const Sample& sample, const Patterns& patterns, Test& out) {
 }
 
 // The fetches that compare texts of the request.
-bool read_texts(const Sample& sample, Patterns patterns, Test& out) {
+bool read_texts(const Sample& sample, Patterns patterns, const Scope& scope, Test& out) {
     const auto& fetch = sample.fetch;
+    if (patterns.method.empty()) patterns.method = "str";
+    if (patterns.values.empty() && patterns.method != "found") {
+        out.kind = Kind::never;
+        return patterns.method != "bool" && is_among(fetch, "path url hdr fhdr ssl_sni ssl_fc_sni");
+    }
     if (fetch == "ssl_sni" || fetch == "ssl_fc_sni") return read_names(sample, patterns, out);
     out.reads_http = true;
     // The URL of a request with HTTP/1 is its path and its query.
-    const bool has_no_query =
-        std::ranges::none_of(patterns.values, [](const std::string& each) { return each.contains('?'); });
-    if (fetch == "url" && patterns.method != "beg") out.doubt = "lvsd compares only the path, and not the query";
-    if (fetch == "path" || (fetch == "url" && has_no_query)) return read_paths(patterns, out);
+    if (fetch == "url" && (patterns.method != "beg" || !are_paths(patterns)))
+        out.doubt = "lvsd compares only the path, and not the query";
+    if (fetch == "path" || (fetch == "url" && !patterns.has_any({"?"}))) return read_paths(patterns, out);
     if (fetch == "hdr" || fetch == "fhdr") return read_header(sample, patterns, out);
     if (is_among(fetch, "urlp url_param cook cookie")) return read_parameter(sample, patterns, out);
     if (fetch == "hdr_cnt" || fetch == "fhdr_cnt") {
@@ -279,9 +315,38 @@ bool read_texts(const Sample& sample, Patterns patterns, Test& out) {
     if (fetch != "method" || patterns.method != "str") return false;
     for (auto& each : out.set.match.methods = patterns.values)
         std::ranges::transform(each, each.begin(), [](char c) { return c >= 'a' && c <= 'z' ? c - 'a' + 'A' : c; });
-    if (std::erase(out.set.match.methods, "CONNECT") != 0) out.doubt = "lvsd refuses the method CONNECT";
+    if (patterns.ignores_case || out.set.match.methods != patterns.values)
+        out.doubt = "lvsd matches a method only in capital letters";
+    if (std::erase(out.set.match.methods, "CONNECT") != 0) scope.warn({}, "lvsd refuses the method CONNECT");
     if (out.set.match.methods.empty()) out.kind = Kind::never;
     return true;
+}
+
+// False: lvsd has no such condition.
+bool read_fetch(const Sample& sample, const Patterns& patterns, const File& file, Test& out) {
+    static const std::map<std::string, Kind, std::less<>> booleans{{"always_true", Kind::always},
+                                                                   {"wait_end", Kind::always},
+                                                                   {"always_false", Kind::never},
+                                                                   {"ssl_fc", Kind::encrypted},
+                                                                   {"proto_http", Kind::http}};
+    const auto& fetch = sample.fetch;
+    const auto compares = [&](std::string_view usual) {
+        return !sample.is_lower && (patterns.method.empty() || patterns.method == usual);
+    };
+    if (const auto found = booleans.find(fetch); found != booleans.end()) {
+        out.kind = found->second;
+        return compares("bool") && patterns.values.empty();
+    }
+    if (fetch == "ssl_hello_type") {
+        out.kind = Kind::hello;
+        return compares("int") && (patterns.values == Words{"1"} || patterns.values == Words{"eq", "1"} ||
+                                   lower_limit(patterns.values) == 0);
+    }
+    if (fetch == "src") return compares("ip") && read_clients(patterns, file, out);
+    if (fetch == "dst_port") return compares("int") && read_ports(patterns, out);
+    if (fetch.starts_with("sc") || fetch.starts_with("src_"))
+        return compares("int") && read_counter(sample, patterns, out);
+    return (!fetch.ends_with("_cnt") || compares("int")) && read_texts(sample, patterns, file.scope, out);
 }
 
 std::vector<Test> tests_named(const std::string& name, const Proxy& proxy, const File& file) {
@@ -317,7 +382,7 @@ void join_alike(std::vector<Test>& tests) {
             auto &first = tests[i - 1], second = tests[i];
             const auto more = std::exchange(second.set.match.*list, first.set.match.*list);
             if (more.empty() || (first.set.match.*list).empty() || first.set != second.set ||
-                first.doubt != second.doubt)
+                first.doubt != second.doubt || first.variable != second.variable)
                 continue;
             for (const auto& each : more)
                 if (std::ranges::count(first.set.match.*list, each) == 0) (first.set.match.*list).push_back(each);
@@ -386,7 +451,8 @@ Test read_test(const Words& words, const File& file) {
     auto sample = parse_sample(words.empty() ? "" : words.front(), file);
     auto patterns = parse_patterns(sample, std::span(words).subspan(words.empty() ? 0 : 1));
     const auto& fetch = sample.fetch;
-    bool is_known = patterns && sample.is_known;
+    out.variable = sample.variable;
+    bool is_known = patterns && sample.is_known && std::ranges::count(words, std::string()) == 0;
     for (const auto& name : is_known&& fetch != "src" ? patterns->files : Words()) {
         const auto lines = file.lines_in(name);
         if (!lines) return {.doubt = fmt::format("{} cannot be read", name)};
@@ -394,23 +460,12 @@ Test read_test(const Words& words, const File& file) {
         file.scope.note(
             {}, fmt::format("the routes have the values of {}; later changes of that file have no effect", name));
     }
-    if (is_known && sample.is_lower && !patterns->ignores_case && patterns->method != "reg")
-        std::erase_if(patterns->values, [](const std::string& each) { return each != lower(each); });
-    if (is_known) patterns->ignores_case |= sample.is_lower;
-    if (!is_known || fetch == "always_true") {
-    } else if (is_among(fetch, "always_false ssl_fc ssl_hello_type proto_http wait_end")) {
-        out.kind = fetch == "always_false" ? Kind::never : fetch == "ssl_fc" ? Kind::encrypted : Kind::speaks;
-        out.reads_http = fetch == "proto_http";
-    } else if (fetch == "src" || fetch == "dst_port") {
-        is_known = fetch == "src" ? read_clients(*patterns, file, out) : read_ports(*patterns, out);
-    } else if (fetch.starts_with("sc") || fetch.starts_with("src_")) {
-        is_known = read_counter(sample, *patterns, out);
-    } else if (patterns->values.empty() && patterns->method != "found" && !fetch.starts_with("http_auth") &&
-               !fetch.starts_with("ssl_c")) {
-        out.kind = Kind::never;
-    } else {
-        is_known = read_texts(sample, *patterns, out);
+    if (is_known && sample.is_lower && !std::exchange(patterns->ignores_case, true)) {
+        const auto erased =
+            std::erase_if(patterns->values, [](const std::string& each) { return each != lower(each); });
+        is_known = erased == 0 || patterns->method != "reg";
     }
+    is_known = is_known && read_fetch(sample, *patterns, file, out);
     return is_known ? out
                     : Test{.doubt = fmt::format("lvsd has no condition like `{:.80}`",
                                                 fmt::format("{}", fmt::join(words, " ")))};
@@ -425,6 +480,7 @@ std::optional<Condition> read_condition(const Statement& line, std::size_t at, c
     bool is_negated = false;
     for (auto next = at + 1; next < line.size(); ++next) {
         auto word = line.peek(next);
+        if (word.empty()) return std::nullopt;  // HAProxy takes it for the end of the line
         if (word == "||" || lower(word) == "or") {
             std::ranges::move(std::exchange(term, kAlways), std::back_inserter(out));
             continue;

@@ -10,6 +10,9 @@
 // match counts. A route gets a `priority` only where lvsd would otherwise prefer a later one.
 //
 // Reading takes the words of the statements (statement.hpp). The later steps only add remarks.
+//
+// lvsd must refuse every request that HAProxy refused. So a lost word is unsafe unless harmless.cpp lists it, and an inexact
+// condition is unsafe unless Splitter::is_safe() shows that it admits nobody.
 #pragma once
 
 #include <map>
@@ -27,9 +30,11 @@ struct Test {
     enum class Kind : std::uint8_t {
         requests,  // it holds for `set`
         never,
-        encrypted,     // the client uses TLS
-        port,          // the client has connected to one of `ports`
-        speaks,        // the client has sent a ClientHello or a request; the rule only waits for that
+        encrypted,  // the client uses TLS
+        port,       // the client has connected to one of `ports`
+        always,
+        hello,         // the client has sent a ClientHello
+        http,          // the client has sent a request
         request_rate,  // the counter is above `above`
         connection_rate,
         connections,
@@ -42,7 +47,8 @@ struct Test {
     std::int64_t above = 0;
     std::string counter{};  // "0" for sc0; empty: the client's address
     std::string table{};
-    std::string header{};  // in lower case, if it reads one
+    std::string header{};    // in lower case, if it reads one
+    std::string variable{};  // it reads this one, so `set-var` must have run
     bool reads_path = false, reads_http = false;
     bool reads_host_name = false;  // neither the port nor the case of the header Host counts
     std::string doubt{};           // how lvsd differs, or why it cannot follow; empty: it has the same meaning
@@ -67,11 +73,12 @@ struct Rule {
         del_header,
         rewrite,
         track,
+        set_variable,
     };
     Kind kind = Kind::accept;
     const Statement* source = nullptr;
     Condition condition = kAlways;
-    std::string name{};   // the header, the backend or the counter
+    std::string name{};   // the header, the backend, the counter or the variable
     std::string value{};  // a model::Template; for `track`, a value of `rate_limit_by`
     std::string regex{};  // `rewrite`: the path must match it; empty: the value replaces every path
     std::string table{};
@@ -94,7 +101,7 @@ struct Bind {
 struct Server {
     const Statement* source = nullptr;
     model::RealServer server{};
-    bool is_checked = false, is_backup = false, closes_sessions = false;
+    bool is_checked = false, is_backup = false, is_disabled = false, closes_sessions = false;
     model::Check check{.interval = std::chrono::seconds(2), .rise = 2, .fall = 3};  // its times and its target
     std::optional<bool> checks_tls{};
     std::string check_name{};  // for TLS
@@ -121,11 +128,11 @@ struct Proxy {
     std::vector<Bind> binds{};
 
     std::map<std::string, std::vector<const Statement*>> acls{};
-    std::vector<Rule> connection_rules{}, content_rules{};  // tcp-request
+    std::vector<Rule> connection_rules{}, session_rules{}, content_rules{};  // tcp-request
     std::vector<Rule> monitor{}, request_rules{}, late_rules{}, switches{}, response_rules{};
     std::optional<Rule> forwarded_for{};
     std::string default_backend{};
-    bool inspects = false, takes_forwarded_client = false;
+    std::string stats_uri{};  // empty: it has no page of statistics
     std::map<int, std::string> error_files{};
     StickTable table{};
     std::map<std::string, const Statement*> email_alert{};  // by its second word
@@ -181,6 +188,9 @@ void read_server(const Statement& statement, Proxy& proxy, File& file);
 // Turns a log format into a model::Template. It keeps "${tls}" and "${backend}" for routes.cpp. Absent: a part is unknown.
 [[nodiscard]] std::optional<std::string> read_format(std::string_view text, const File& file);
 
+// harmless.cpp. Takes the option of `bind` or `server` at word `at` with a LOOK, if its loss admits nobody.
+void skip_harmless_option(const Statement& line, std::size_t& at, const Scope& scope);
+
 // mail.cpp. `services` are those of this file.
 void import_mail(const File& file, std::span<const model::VirtualService> services);
 
@@ -193,11 +203,13 @@ struct Outcome {  // a route, and the backend that has its servers
     model::HttpRoute route{};
     const Proxy* backend = nullptr;
 };
-// The routes for the clients of one `bind`, with their matches and priorities. `reads_http`: the frontend is no TCP proxy.
-[[nodiscard]] std::vector<Outcome> routes_of(const Proxy& frontend, const Bind& bind, bool reads_http, const File& file,
+// The part of a connection that a service reads. It refuses clients that send something else.
+enum class Reads : std::uint8_t { nothing, hello, http };
+// The routes for the clients of one `bind`, with their matches and priorities.
+[[nodiscard]] std::vector<Outcome> routes_of(const Proxy& frontend, const Bind& bind, Reads reads, const File& file,
                                              const Scope& scope);
 // Translates the rules of `tcp-request` into keys of the service.
-void read_admission(const Proxy& frontend, bool reads_http, const File& file, const Scope& scope,
+void read_admission(const Proxy& frontend, const Bind& bind, Reads reads, const File& file, const Scope& scope,
                     model::ProxySettings& out);
 
 }  // namespace lvs::import_from::haproxy

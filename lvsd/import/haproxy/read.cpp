@@ -3,6 +3,8 @@
 // The lines and sections of haproxy.cfg, and the directives that need no file of their own.
 #include <fmt/core.h>
 
+#include <cctype>
+#include <charconv>
 #include <utility>
 
 #include "lvsd/import/haproxy/haproxy.hpp"
@@ -19,7 +21,7 @@ constexpr std::string_view kOfProcess =
     "server-state-file server-state-base load-server-state-from-file description node id quiet debug spread-checks "
     "max-spread-checks bind-process mworker-max-reloads insecure-fork-wanted external-check localpeer strict-limits "
     "ssl-dh-param-file ssl-default-bind-ciphersuites ssl-default-server-ciphers ssl-default-server-ciphersuites "
-    "ssl-default-server-options maxconnrate maxsslconn maxpipes fd-hard-limit expose-experimental-directives";
+    "maxconnrate maxsslconn maxpipes fd-hard-limit expose-experimental-directives";
 constexpr std::string_view kOfLogs =
     "log log-format log-format-sd log-tag log-send-hostname capture declare error-log-format unique-id-format";
 constexpr std::string_view kOptionsOfLogs =
@@ -32,8 +34,9 @@ constexpr std::string_view kOptionsOfConnections =
     "http-no-delay tcpka clitcpka srvtcpka abortonclose nolinger splice-auto splice-request splice-response "
     "tcp-smart-accept tcp-smart-connect prefer-last-server redispatch idle-close-on-response independent-streams";
 
-// Quotes join words. Outside of single quotes a backslash protects the next character, or else stays.
-Words split_line(std::string_view line) {
+// Quotes join words. Outside of single quotes a backslash protects the next character, or else stays. Between double
+// quotes HAProxy replaces $NAME by a variable of its environment.
+Words split_line(std::string_view line, bool& has_variable) {
     Words out;
     bool is_open = false;
     char quote = 0;
@@ -49,11 +52,18 @@ Words split_line(std::string_view line) {
             quote = quote == 0 ? c : '\0';
             continue;
         }
-        if (const char next = i + 1 < line.size() ? line[i + 1] : '\0'; c == '\\' && quote != '\'') {
+        const char next = i + 1 < line.size() ? line[i + 1] : '\0';
+        const bool begins_name = std::isalpha(static_cast<unsigned char>(next)) != 0 || next == '_' || next == '.';
+        has_variable |= c == '$' && (next == '{' || (quote == '"' && begins_name));
+        if (c == '\\' && quote != '\'') {
             const auto known = std::string_view(" #\\'\"$rnt").find(next);
             if (known != std::string_view::npos && (next != '$' || quote != 0)) {
                 c = " #\\'\"$\r\n\t"[known];
                 ++i;
+            } else if (std::uint8_t byte = 0; next == 'x' && i + 3 < line.size()) {
+                std::from_chars(line.data() + i + 2, line.data() + i + 4, byte, 16);
+                c = static_cast<char>(byte);
+                i += 3;
             }
         }
         out.back() += c;
@@ -63,6 +73,10 @@ Words split_line(std::string_view line) {
 
 void read_global(const Statement& statement, File& file) {
     const auto& word = statement.keyword();
+    const auto number = parse_number(statement.peek());
+    if ((word == "tune.bufsize" && number < model::ProxySettings().max_header_size) ||
+        (word == "tune.http.maxhdr" && number < model::ProxySettings().max_headers))
+        return file.scope.leave_out(statement, "lower `max_header_size` or `max_headers` of each service");
     if (is_among(word, kOfProcess) || word.starts_with("tune.") || word == "maxconn")
         return file.scope.drop(statement, false, "the settings of HAProxy's process are left out; systemd runs lvsd");
     if (word == "stats") return file.scope.drop(statement, false, "lvsctl replaces the socket of HAProxy");
@@ -72,9 +86,13 @@ void read_global(const Statement& statement, File& file) {
         (word == "crt-base" ? file.crt_base : file.ca_base) = statement.take();
     } else if (word == "ssl-default-bind-ciphers") {
         file.tls.ciphers = statement.take();
-    } else if (word == "ssl-default-bind-options") {
+    } else if (word == "ssl-default-bind-options" || word == "ssl-default-server-options") {
+        model::TlsSettings of_servers;
         for (std::size_t at = 1; at < statement.size(); ++at)
-            static_cast<void>(read_tls_option(statement, at, file.tls, file));
+            if (!read_tls_option(statement, at, word.contains("bind") ? file.tls : of_servers, file))
+                skip_harmless_option(statement, at, file.scope);
+        if (of_servers.min_version == model::TlsVersion::v1_3)
+            file.scope.leave_out(statement, "lvsd also accepts servers with TLS 1.2");
     } else {
         return;
     }
@@ -115,6 +133,8 @@ private:
 
     void read_stats(const Statement& line) const {
         proxy_.is_for_operators = true;
+        if (line.peek() == "uri") proxy_.stats_uri = line.peek(2);
+        if (proxy_.stats_uri.empty()) proxy_.stats_uri = "/haproxy?stats";
         scope_.drop(line, false,
                     "lvsd has no page of statistics on a service; use lvsctl top, the page in Cockpit, or [metrics]");
     }
@@ -282,9 +302,24 @@ void collect(std::span<const Statement> lines, Proxy& proxy, File& file) {
         if (line.keyword() == "acl") proxy.acls[line.peek()].push_back(&line);
         const auto& action = line.peek();
         if (line.keyword() != "http-request" || !action.starts_with("set-var(") || !action.ends_with(')')) continue;
-        const auto [known, is_new] = file.variables.try_emplace(action.substr(8, action.size() - 9), line.peek(2));
-        if (line.size() != 3 || known->second != line.peek(2)) known->second = "?";  // it has no fixed meaning
+        const auto [known, is_new] =
+            file.variables.try_emplace(action.substr(8, action.find_first_of(",)") - 8), line.peek(2));
+        if (line.size() != 3 || action.contains(',') || known->second != line.peek(2))
+            known->second = "?";  // it has no fixed meaning
     }
+}
+
+// The requests for the page of statistics have never reached a server.
+void refuse_stats(Proxy& proxy, const File& file) {
+    const auto& uri = proxy.stats_uri;
+    const auto mark = std::min(uri.find('?'), uri.size());
+    auto test = read_test({mark == uri.size() ? "path_beg" : "path", uri.substr(0, mark)}, file);
+    if (mark + 1 < uri.size()) test.set.match.query = {uri.substr(mark + 1)};
+    test.reads_path = false;  // a rewritten path that meets the page by chance is no protection
+    proxy.late_rules.insert(proxy.late_rules.begin(), Rule{.kind = Rule::Kind::answer,
+                                                           .source = proxy.head,
+                                                           .condition = {Term{Literal{test}}},
+                                                           .answer = {.respond = 404}});
 }
 
 void read_proxy(std::span<const Statement> lines, std::map<std::string, Proxy>& defaults, File& file) {
@@ -295,6 +330,9 @@ void read_proxy(std::span<const Statement> lines, std::map<std::string, Proxy>& 
         proxy = defaults[head.take(3)];
     else if (kind != "defaults")
         proxy = defaults[""];
+    if (head.peek(2) == "from" && proxy.head == nullptr)
+        file.scope.unsafe(head.place, fmt::format("this file lacks the defaults `{}`", head.peek(3)));
+    proxy.acls.clear();  // the ACLs of `defaults` count only there
     proxy.head = &head;
     head.take(0);
     proxy.name = head.take(1);
@@ -305,6 +343,7 @@ void read_proxy(std::span<const Statement> lines, std::map<std::string, Proxy>& 
     ProxyReader reader(proxy, file);
     for (const auto& line : lines.subspan(1))
         reader.read(line);
+    if (kind != "defaults" && !proxy.stats_uri.empty()) refuse_stats(proxy, file);
     if (kind == "defaults")
         defaults[""] = defaults[proxy.name] = proxy;
     else
@@ -364,16 +403,20 @@ std::vector<Statement> read_lines(const SourceFile& source, Draft& draft) {
         const auto line = rest.substr(0, rest.find('\n'));
         rest.remove_prefix(std::min(line.size() + 1, rest.size()));
         ++place.line;
-        auto words = split_line(line);
+        bool has_variable = false;
+        auto words = split_line(line, has_variable);
         if (words.empty()) continue;
         if (out.size() == kMaxStatements) {
-            draft.warn(place, {}, "the file is too long; the rest is left out");
+            draft.unsafe(place, {}, "the file is too long; the rest is left out");
             break;
         }
         const auto& statement = out.emplace_back(std::move(words), place);
-        if (line.substr(0, line.find('#')).contains("${"))
-            draft.warn(place, {},
-                       fmt::format("{} needs a variable of HAProxy's environment; write its value", statement.text()));
+        if (statement.keyword().starts_with('.'))
+            Scope(draft).leave_out(statement, "the import reads all branches; remove the lines that do not apply");
+        if (has_variable)
+            Scope(draft).report_loss(
+                statement,
+                fmt::format("{} needs a variable of HAProxy's environment; write its value", statement.text()));
     }
     return out;
 }

@@ -13,7 +13,6 @@ namespace {
 using Kind = Test::Kind;
 
 constexpr std::size_t kMaxRoutes = 2000, kMaxBranches = 50'000;
-constexpr std::string_view kQueryDiffers = "unlike HAProxy, lvsd decodes a query, and does not split it at \";\"";
 
 bool is_counter(const Literal& literal) {
     return literal.test.kind == Kind::request_rate || literal.test.kind == Kind::connection_rate ||
@@ -22,6 +21,35 @@ bool is_counter(const Literal& literal) {
 
 bool is_about_clients(const Literal& literal) {
     return literal.test.kind == Kind::requests && literal.test.set.match.clients.is_given();
+}
+
+// The value of a test that is the same for all clients that the service takes from this `bind`.
+std::optional<bool> constant_of(const Test& test, const Bind& bind, Reads reads) {
+    if (test.kind == Kind::always || test.kind == Kind::never) return test.kind == Kind::always;
+    if (test.kind == Kind::encrypted) return bind.is_encrypted;
+    if (test.kind == Kind::hello && reads != Reads::nothing) return reads == Reads::hello;
+    if (test.kind == Kind::http && reads != Reads::nothing) return reads == Reads::http;
+    if (!test.set.match.snis.empty() && reads == Reads::http) return false;
+    if (test.kind != Kind::port || bind.accepts_proxy) return std::nullopt;
+    return std::ranges::any_of(test.ports, [port = bind.addresses.front().port](const auto& range) {
+        return port >= range.first && port <= range.second;
+    });
+}
+
+bool has_answer(std::span<const Rule> rules) {
+    return std::ranges::count(rules, Rule::Kind::answer, &Rule::kind) != 0;
+}
+
+// Whether every backend that the frontend can choose serves every request.
+bool has_open_backends(const Proxy& frontend, const File& file) {
+    const auto is_open = [&file](const std::string& name) {
+        const auto* each = file.backend(name);
+        return each != nullptr && !each->is_disabled && !std::ranges::all_of(each->servers, &Server::is_disabled) &&
+               !has_answer(each->request_rules) && !has_answer(each->late_rules);
+    };
+    return is_open(frontend.default_backend.empty() && frontend.is_backend ? frontend.name
+                                                                           : frontend.default_backend) &&
+           std::ranges::all_of(frontend.switches, is_open, &Rule::name);
 }
 
 void join(model::Networks& into, const model::Networks& more) {
@@ -58,7 +86,9 @@ std::optional<model::RateLimit> limit_of(const Test& test, const std::map<std::s
     const auto period = owner == nullptr                  ? Duration{}
                         : test.kind == Kind::request_rate ? owner->table.request_period
                                                           : owner->table.connection_period;
-    if (period == Duration{}) return std::nullopt;
+    if (period == Duration{} || owner->name != track->second->table ||
+        (test.counter.empty() && track->second->value != "client"))
+        return std::nullopt;
     return model::RateLimit{fmt::format("{}/{}", test.above, lvs::to_string(period)), track->second->value,
                             Draft::valid_name(owner->name)};
 }
@@ -82,25 +112,33 @@ struct Walk {
     std::size_t rule = 0, term = 0;
     const Rule* rewrite = nullptr;
     std::map<std::string, const Rule*> tracks{};
+    Words variables{};  // `set-var` has set these
     bool has_ended = false;
+
+    [[nodiscard]] bool is_at_response() const { return stage == Stage::response || stage == Stage::backend_response; }
 };
 
 class Splitter {
 public:
-    Splitter(const Proxy& frontend, const Bind& bind, bool reads_http, const File& file, const Scope& scope)
-        : frontend_(frontend), bind_(bind), reads_http_(reads_http), file_(file), scope_(scope) {}
+    Splitter(const Proxy& frontend, const Bind& bind, Reads reads, const File& file, const Scope& scope)
+        : frontend_(frontend),
+          bind_(bind),
+          reads_(reads),
+          file_(file),
+          scope_(scope),
+          has_open_backends_(has_open_backends(frontend, file)) {}
 
     // The top of the stack is the next set in the order of the routes.
     std::vector<Outcome> run() {
         auto& first = stack_.emplace_back();
-        for (const auto* rules : {&frontend_.connection_rules, &frontend_.content_rules})
+        for (const auto* rules : {&frontend_.connection_rules, &frontend_.session_rules, &frontend_.content_rules})
             for (const auto& rule : *rules)
                 if (rule.kind == Rule::Kind::track) first.tracks.emplace(rule.name, &rule);
         // Independent rules multiply. So many routes would be no use to anybody.
         const auto most = std::min(kMaxRoutes, 250 + 4 * (frontend_.request_rules.size() + frontend_.switches.size()));
         for (std::size_t branches = 0; !stack_.empty(); ++branches) {
             if (branches == kMaxBranches || done_.size() == most) {
-                scope_.warn(frontend_.head->place, "the rules need too many routes; the rest is left out");
+                scope_.unsafe(frontend_.head->place, "the rules need too many routes; the rest is left out");
                 break;
             }
             auto walk = std::move(stack_.back());
@@ -124,7 +162,7 @@ private:
         using enum Walk::Stage;
         const auto* backend = walk.outcome.backend;
         const bool is_other = backend != nullptr && backend != &frontend_;
-        if (!reads_http_ && walk.stage != switches) return {};
+        if (reads_ != Reads::http && walk.stage != switches) return {};
         const auto& added =
             backend != nullptr && backend->forwarded_for ? backend->forwarded_for : frontend_.forwarded_for;
         static const std::vector<Rule> none;
@@ -173,45 +211,51 @@ private:
         done_.push_back(std::move(walk));
     }
 
-    void doubt(const Rule& rule, std::string_view why) const {
-        scope_.warn(rule.source->place, fmt::format("{}: {}", rule.source->text(), why));
+    void doubt(const Rule& rule, std::string_view why, bool is_safe = false) const {
+        const auto text = fmt::format("{}: {}", rule.source->text(), why);
+        is_safe ? scope_.warn(rule.source->place, text) : scope_.unsafe(rule.source->place, text);
+    }
+
+    // Why no route can make this test here. Empty: one can.
+    std::string obstacle_to(const Test& test, const Walk& walk) const {
+        if (test.kind == Kind::unknown) return test.doubt;
+        if (is_counter({test})) return "lvsd has no limit like this one";
+        if (test.kind != Kind::requests || (!test.set.match.snis.empty() && reads_ != Reads::hello) ||
+            ((test.reads_http || !test.set.match.hosts.empty()) && reads_ != Reads::http))
+            return "lvsd cannot test this in such a connection";
+        if (test.reads_http && walk.is_at_response()) return "lvsd has no conditions about responses";
+        if (!test.variable.empty() && std::ranges::count(walk.variables, test.variable) == 0)
+            return fmt::format("{} has no value here", test.variable);
+        return {};
+    }
+
+    // Whether an inexact test admits nobody. A test that counts as false can only widen a refusal that negates it. A similar
+    // test may choose a backend if all of them serve everybody.
+    bool is_safe(const Literal& literal, const Rule& rule, bool counts_as_false) const {
+        return counts_as_false ? literal.is_negated && rule.answer.respond >= 400
+                               : rule.kind == Rule::Kind::use_backend && has_open_backends_;
     }
 
     // Absent: it depends on the request.
-    std::optional<bool> fixed_value(const Test& test, const Walk& walk, const Rule& rule) const {
-        if (!test.doubt.empty())
-            doubt(rule, test.kind == Kind::unknown ? test.doubt + ", so it counts as false" : test.doubt);
-        if (test.reads_http && !reads_http_ && frontend_.inspects)
-            doubt(rule, "lvsd does not look for HTTP in a TCP connection");
-        if (test.reads_http && !reads_http_) return false;
-        if (!test.set.match.snis.empty() && (reads_http_ || bind_.is_encrypted)) return false;
-        if (!test.set.match.hosts.empty() && !reads_http_) return false;
+    std::optional<bool> fixed_value(const Literal& literal, const Walk& walk, const Rule& rule) const {
+        const auto& test = literal.test;
+        if (const auto value = constant_of(test, bind_, reads_)) return value;
+        if (const auto why = obstacle_to(test, walk); !why.empty()) {
+            doubt(rule, why + ", so the condition counts as false", is_safe(literal, rule, true));
+            return false;
+        }
+        if (!test.doubt.empty()) doubt(rule, test.doubt, is_safe(literal, rule, false));
+        if (is_among(test.header, "connection upgrade") && rule.kind != Rule::Kind::use_backend)
+            doubt(rule, "lvsd sees this header only in a valid upgrade");
         const auto& headers = walk.outcome.route.rules.request;
         const auto is_changed = [&test](const std::string& each) {
             return lower(each.substr(0, each.find(':'))) == test.header &&
                    !(test.reads_host_name && each.ends_with(": ${host}"));
         };
-        const bool reads_response = walk.stage == Walk::Stage::response || walk.stage == Walk::Stage::backend_response;
-        if (test.reads_http && reads_response) {
-            doubt(rule, "lvsd has no conditions about responses, so it counts as false");
-            return false;
-        }
         if ((test.reads_path && walk.rewrite != nullptr) || std::ranges::any_of(headers.set, is_changed) ||
-            std::ranges::any_of(headers.remove, is_changed))
+            std::ranges::any_of(headers.add, is_changed) || std::ranges::any_of(headers.remove, is_changed))
             doubt(rule, "an earlier rule changes the request, but lvsd compares the request as the client has sent it");
-        if (!test.set.match.query.empty() && rule.kind == Rule::Kind::answer && rule.answer.respond >= 400)
-            doubt(rule, kQueryDiffers);
-        else if (!test.set.match.query.empty())
-            scope_.note(rule.source->place, std::string(kQueryDiffers));
-        const auto has_port = [this](const auto& range) {
-            return bind_.addresses.front().port >= range.first && bind_.addresses.front().port <= range.second;
-        };
-        if (test.kind == Kind::requests) return std::nullopt;
-        if (test.kind == Kind::connection_rate || test.kind == Kind::connections || test.kind == Kind::request_rate)
-            doubt(rule, "lvsd can only refuse the requests above a rate, so the counter counts as low");
-        return test.kind == Kind::encrypted ? bind_.is_encrypted
-               : test.kind == Kind::port    ? std::ranges::any_of(test.ports, has_port)
-                                            : test.kind == Kind::speaks;
+        return std::nullopt;
     }
 
     // Whether a rule that tracks clients gets requests that this term of `rule` is not for.
@@ -219,7 +263,7 @@ private:
         const auto is_in_frontend = [this](const Rule* each) {
             return std::ranges::any_of(frontend_.request_rules, [each](const Rule& own) { return &own == each; });
         };
-        return std::ranges::all_of(walk.tracks, [&](const auto& track) {
+        return std::ranges::any_of(walk.tracks, [&](const auto& track) {
             const auto is_shared = [&track](const Literal& literal) {
                 const auto is_same = [&literal](const Literal& each) {
                     return each.is_negated == literal.is_negated && each.test.set == literal.test.set;
@@ -248,9 +292,13 @@ private:
             const auto limit =
                 limit_of(counter->test, walk.tracks,
                          walk.stage < Walk::Stage::backend_request ? frontend_ : *walk.outcome.backend, file_);
-            if (!limit && walk.tracks.empty()) term = {{Test{.kind = Kind::never}}};  // nothing counts these requests
+            if (walk.tracks.empty() && !counter->test.counter.empty())
+                term = {{Test{.kind = Kind::never}}};  // nothing counts these requests
             if (!limit || !rules.rate_limit.rate.empty()) return std::nullopt;
-            if (action.respond != 429) doubt(rule, "lvsd refuses a client above its rate with status 429");
+            if (action.respond != 429) doubt(rule, "lvsd refuses a client above its rate with status 429", true);
+            if (limit->by != "client" && limit->by != "path" && lower(limit->by) != "header host")
+                doubt(rule,
+                      "lvsd counts by the whole first value, so a client that adds another one escapes the limit");
             if (counts_others(walk, rule, term))
                 doubt(rule, "lvsd counts only the requests that this rule can refuse, and HAProxy counted others, too");
             scope_.note(rule.source->place, "lvsd does not count the requests that it refuses");
@@ -282,8 +330,9 @@ private:
             term.push_back({{.kind = Kind::requests, .set = {.regexes = {rule.regex}}, .reads_path = true}});
         std::expected<RequestSet, NoSet> inside = walk.outcome.set;
         std::vector<const RequestSet*> exceptions;
-        for (const auto& [test, is_negated] : term) {
-            const auto value = fixed_value(test, walk, rule);
+        for (const auto& literal : term) {
+            const auto& [test, is_negated] = literal;
+            const auto value = fixed_value(literal, walk, rule);
             if (value == is_negated) inside = std::unexpected(NoSet::empty);
             if (!value && is_negated) exceptions.push_back(&test.set);
             if (!value && !is_negated && inside && !includes(test.set, *inside))
@@ -351,21 +400,30 @@ private:
         if (rule.kind == Rule::Kind::accept || rule.kind == Rule::Kind::use_backend) walk.rule = SIZE_MAX;
         if (rule.kind == Rule::Kind::use_backend) {
             walk.outcome.backend = file_.backend(rule.name);
+            if (walk.outcome.backend == nullptr && !rule.source->peek().contains('%'))
+                doubt(rule, "this file lacks the backend");
             if (walk.outcome.backend != nullptr && walk.outcome.backend->is_disabled)
                 answer(walk, {.answer = {.respond = 503}});
         } else if (rule.kind == Rule::Kind::track) {
             walk.tracks.emplace(rule.name, &rule);
+        } else if (rule.kind == Rule::Kind::set_variable) {
+            walk.variables.push_back(rule.name);
         } else if (rule.kind == Rule::Kind::rewrite) {
             const auto uses_path = [](const std::string& each) { return each.contains("${path}"); };
             if (std::ranges::any_of(route.rules.request.set, uses_path) ||
                 std::ranges::any_of(route.rules.request.add, uses_path))
-                doubt(rule, "in lvsd the headers get the path after it was rewritten");
+                doubt(rule, "in lvsd the headers get the path after it was rewritten", true);
             if (walk.rewrite != nullptr)
                 return doubt(rule, "a route of lvsd rewrites a path only once, so this rule is left out");
             walk.rewrite = &rule;
             route.action.rewrite = filled(rule.value, walk);
         } else if (rule.kind != Rule::Kind::accept) {
-            const bool is_response = walk.stage == Walk::Stage::response || walk.stage == Walk::Stage::backend_response;
+            const bool is_response = walk.is_at_response();
+            if (lower(rule.name) == "upgrade" ||
+                (lower(rule.name) == "connection" && rule.kind == Rule::Kind::del_header))
+                return doubt(rule,
+                             "lvsd passes every upgrade on, unless a route with `header = \"Upgrade\"` refuses it",
+                             is_response);
             if (is_among(lower(rule.name), "connection keep-alive proxy-connection upgrade"))
                 return scope_.note(rule.source->place, "lvsd writes the headers about connections itself");
             edit(is_response ? route.rules.response : route.rules.request, rule, filled(rule.value, walk));
@@ -374,9 +432,10 @@ private:
 
     const Proxy& frontend_;
     const Bind& bind_;
-    bool reads_http_;
+    Reads reads_;
     const File& file_;
     const Scope& scope_;
+    bool has_open_backends_;
     std::vector<Walk> stack_, done_;
 };
 
@@ -422,31 +481,24 @@ void set_priorities(std::vector<Outcome>& routes) {
 // Translates one list of `tcp-request`.
 class Admission {
 public:
-    Admission(const Proxy& frontend, bool reads_http, const File& file, const Scope& scope, model::ProxySettings& out)
-        : frontend_(frontend), reads_http_(reads_http), file_(file), scope_(scope), out_(out) {}
+    Admission(const Proxy& frontend, const Bind& bind, Reads reads, const File& file, const Scope& scope,
+              model::ProxySettings& out)
+        : frontend_(frontend), bind_(bind), reads_(reads), file_(file), scope_(scope), out_(out) {}
 
     void read(const std::vector<Rule>& rules) {
+        const auto value_of = [this](const Literal& each) { return constant_of(each.test, bind_, reads_); };
         accepted_ = {};
         for (const auto& rule : rules) {
-            if (rule.kind == Rule::Kind::track && rule.value == "client") tracks_.emplace(rule.name, &rule);
-            for (const auto& term : rule.kind == Rule::Kind::track ? Condition() : rule.condition) {
-                const auto waits = [](const Literal& each) { return each.test.kind == Kind::speaks; };
-                if (rule.kind == Rule::Kind::accept && std::ranges::all_of(term, waits) &&
-                    (term.empty() || !term.front().is_negated))
-                    return;
-                const auto is_false = [&](const Literal& each) {
-                    return each.is_negated ? waits(each) : each.test.kind == Kind::never;
-                };
-                if (std::ranges::any_of(term, is_false) ||
-                    (rule.kind == Rule::Kind::accept ? accept(term) : reject(rule, term)))
+            if (rule.kind == Rule::Kind::track) tracks_.emplace(rule.name, &rule);
+            for (auto term : rule.kind == Rule::Kind::track ? Condition() : rule.condition) {
+                if (std::ranges::any_of(term, [&](const Literal& each) { return value_of(each) == each.is_negated; }))
                     continue;
-                const bool is_last = std::ranges::none_of(std::span(&rule, &rules.back() + 1), [](const Rule& each) {
-                    return each.kind == Rule::Kind::answer;
-                });
-                if (!is_last)
-                    scope_.warn(rule.source->place,
-                                fmt::format("{} is left out: lvsd admits connections only by address, number and rate",
-                                            rule.source->text()));
+                std::erase_if(term, [&](const Literal& each) { return value_of(each).has_value(); });
+                if (rule.kind == Rule::Kind::accept && term.empty()) return;
+                if (rule.kind == Rule::Kind::accept ? accept(term) : reject(rule, term)) continue;
+                if (has_answer(std::span(&rule, &rules.back() + 1)))
+                    scope_.leave_out(*rule.source,
+                                     "lvsd admits connections only by address, by one number and by one rate");
             }
         }
     }
@@ -464,7 +516,8 @@ private:
         for (const auto& each : term)
             if (is_about_clients(each) && each.is_negated) join(excepted, each.test.set.match.clients);
         std::erase_if(term, [](const Literal& each) { return is_about_clients(each) && each.is_negated; });
-        if (reads_http_) scope_.note(rule.source->place, "lvsd refuses an address with status 403, instead of closing");
+        if (reads_ == Reads::http)
+            scope_.note(rule.source->place, "lvsd refuses an address with status 403, instead of closing");
         if (term.empty() && !rules.allow.is_given()) {
             (excepted.is_given() ? rules.allow : rules.deny) =
                 excepted.is_given() ? excepted : model::Networks{{"0.0.0.0/0", "::/0"}, {}};
@@ -478,12 +531,16 @@ private:
         }
         const bool has_limit = out_.max_client_connections != 0 || !rules.rate_limit.rate.empty();
         if (!is_counter(term.front()) || (has_limit && excepted != rules.rate_limit.except)) return false;
+        if (std::ranges::any_of(tracks_, [](const auto& each) { return each.second->value != "client"; })) return false;
         if (test.kind == Kind::connections) {  // the new connection counts only if it is tracked already
+            if (out_.max_client_connections != 0 || test.above < (tracks_.empty() ? 0 : 1)) return false;
             out_.max_client_connections = static_cast<std::uint32_t>(
                 std::clamp<std::int64_t>(test.above + (tracks_.empty() ? 1 : 0), 1, 1'000'000));
         } else {
             const auto limit = limit_of(test, tracks_, frontend_, file_);
-            if (!limit || reads_http_ != (test.kind == Kind::request_rate)) return false;
+            if (!limit || !rules.rate_limit.rate.empty() ||
+                (reads_ == Reads::http) != (test.kind == Kind::request_rate))
+                return false;
             rules.rate_limit = *limit;
         }
         rules.rate_limit.except = excepted;
@@ -491,7 +548,8 @@ private:
     }
 
     const Proxy& frontend_;
-    bool reads_http_;
+    const Bind& bind_;
+    Reads reads_;
     const File& file_;
     const Scope& scope_;
     model::ProxySettings& out_;
@@ -501,18 +559,28 @@ private:
 
 }  // namespace
 
-std::vector<Outcome> routes_of(const Proxy& frontend, const Bind& bind, bool reads_http, const File& file,
+std::vector<Outcome> routes_of(const Proxy& frontend, const Bind& bind, Reads reads, const File& file,
                                const Scope& scope) {
-    auto out = Splitter(frontend, bind, reads_http, file, scope).run();
+    auto out = Splitter(frontend, bind, reads, file, scope).run();
     remove_needless(out);
     set_priorities(out);
     return out;
 }
 
-void read_admission(const Proxy& frontend, bool reads_http, const File& file, const Scope& scope,
+void read_admission(const Proxy& frontend, const Bind& bind, Reads reads, const File& file, const Scope& scope,
                     model::ProxySettings& out) {
-    Admission admission(frontend, reads_http, file, scope, out);
+    for (const auto& rule : frontend.connection_rules)
+        for (const auto& term : rule.condition)
+            if (bind.accepts_proxy ||
+                std::ranges::count(term, Kind::encrypted, [](const Literal& each) { return each.test.kind; }) != 0)
+                scope.unsafe(
+                    rule.source->place,
+                    fmt::format("{} acts before the PROXY header and TLS, and the rules of lvsd act after them; "
+                                "`proxy_protocol_from` names the peers that may send the header",
+                                rule.source->text()));
+    Admission admission(frontend, bind, reads, file, scope, out);
     admission.read(frontend.connection_rules);
+    admission.read(frontend.session_rules);
     admission.read(frontend.content_rules);
 }
 

@@ -37,7 +37,7 @@ public:
         if (word == "tcp-request") return read_tcp_rule();
         if (word == "redirect") return read_redirect(1) && add(proxy_.late_rules);
         if (word == "use_backend") return read_switch();
-        if (word == "block") return answer(403, 1) && add(proxy_.request_rules);
+        if (word == "block") return read_block();
         if (word == "reqadd" || word == "rspadd")
             return read_old_header() && add(word == "reqadd" ? proxy_.late_rules : proxy_.response_rules);
         if (word == "reqrep" || word == "reqirep") return read_old_rewrite();
@@ -73,6 +73,14 @@ private:
 
     bool drop(std::string text) const {
         file_.scope.drop(line_, false, std::move(text));
+        return true;
+    }
+
+    // It acts before all rules of `http-request`, wherever it stands.
+    bool read_block() {
+        auto& rules = proxy_.request_rules;
+        if (!answer(403, 1) || !add(rules)) return false;
+        std::ranges::rotate(rules, rules.end() - 1);
         return true;
     }
 
@@ -212,18 +220,26 @@ private:
         const auto& action = line_.peek();
         if (action == "capture" || action == "set-log-level")
             return drop("lvsd writes to the journal, in its own format");
-        if (action.starts_with("set-var("))
+        if (action.starts_with("set-var(")) {
+            proxy_.request_rules.push_back(
+                {.kind = Rule::Kind::set_variable, .source = &line_, .name = action.substr(8, action.size() - 9)});
             return drop("a rule that uses a variable has its expression instead, or a remark");
-        if (action == "use-service" && line_.peek(2) == "prometheus-exporter")
-            return proxy_.is_for_operators = drop("lvsd serves its metrics on `listen` of [metrics]");
-        if (action == "set-src" &&
-            is_among(
-                lower(line_.peek(2)),
-                "hdr(x-forwarded-for) req.hdr(x-forwarded-for) req.hdr_ip(x-forwarded-for) hdr_ip(x-forwarded-for)") &&
-            line_.size() == 3)
-            return proxy_.takes_forwarded_client = drop(
-                       "every client can name its address in X-Forwarded-For; put only your proxies into "
-                       "`trusted_proxies`");
+        }
+        if (action == "use-service" && line_.peek(2) == "prometheus-exporter") {
+            file_.scope.note(line_.place, "lvsd serves its metrics on `listen` of [metrics]");
+            proxy_.is_for_operators = true;
+            return answer(404, 3) && add(proxy_.request_rules);
+        }
+        if (action == "set-src") {
+            file_.scope.leave_out(line_,
+                                  "put the proxies that may name a client into `trusted_proxies`; `allow` and `deny` "
+                                  "then test that client, and not the proxy");
+            return true;
+        }
+        if (action == "tarpit") {
+            file_.scope.warn(line_.place, "lvsd has no tarpit, so it refuses these requests at once");
+            return read_answer(500) && add(proxy_.request_rules);
+        }
         if (action == "auth") {
             file_.scope.warn(line_.place, "lvsd has no logins, so it refuses the requests that would need one");
             answer(403, line_.peek(2) == "realm" ? 4 : 2);
@@ -247,7 +263,7 @@ private:
         const auto &phase = line_.peek(), &action = line_.peek(2);
         if (phase == "inspect-delay") {
             take_from(line_, 0);
-            return proxy_.inspects = true;
+            return true;
         }
         if (action == "capture") return drop("lvsd writes to the journal, in its own format");
         next_ = 3;
@@ -255,7 +271,9 @@ private:
                                                          ? answer(403, 3)
                                                          : action.starts_with("track-sc") && read_tracking(2));
         return is_known && is_among(phase, "connection session content") &&
-               add(phase == "content" ? proxy_.content_rules : proxy_.connection_rules);
+               add(phase == "content"   ? proxy_.content_rules
+                   : phase == "session" ? proxy_.session_rules
+                                        : proxy_.connection_rules);
     }
 
     // use_backend %[req.hdr(host),lower,map(/etc/haproxy/hosts.map,default)] becomes a rule for each line of the map.
@@ -266,6 +284,7 @@ private:
         if (!name.contains('%')) return add(proxy_.switches);
         const auto map = name.find(",map"), open = name.find('(', map);
         if (!name.starts_with("%[") || !name.ends_with(")]") || map == name.npos || open == name.npos) return false;
+        if (name.find(')', open) != name.size() - 2) return false;  // a converter follows the map
         const auto method = name.substr(map + 4, open - map - 4);
         const auto arguments = arguments_of(name.substr(0, name.size() - 1), open);
         auto lines = file_.lines_in(arguments.front());
@@ -283,9 +302,12 @@ private:
             const auto key = entry.substr(0, entry.find_first_of(" \t"));
             auto& rule = proxy_.switches.emplace_back(whole.front());
             rule.name = trim(std::string_view(entry).substr(key.size()));
+            auto test =
+                read_test({name.substr(2, map - 2), "-m", method.empty() ? "str" : method.substr(1), "--", key}, file_);
+            if (!test.header.empty() && test.header != "host")
+                test = {.doubt = "a map takes the last value of a header, and lvsd cannot"};
             for (auto& term : rule.condition)
-                term.push_back({read_test(
-                    {name.substr(2, map - 2), "-m", method.empty() ? "str" : method.substr(1), "--", key}, file_)});
+                term.push_back({test});
         }
         // A name that is no backend sends the request to the default backend.
         proxy_.switches.emplace_back(whole.front()).name = arguments.size() > 1 ? arguments[1] : proxy_.default_backend;

@@ -14,16 +14,21 @@ constexpr std::size_t kMaxPorts = 2048;  // in one bind
 constexpr std::string_view kSystemAuthorities =
     "/etc/ssl/certs/ca-certificates.crt @system-ca /etc/pki/tls/certs/ca-bundle.crt";
 
+// Nobody reaches a listener or a server that is left out as a whole, so its options do not count.
+void leave_out_closed(const Statement& line, std::string_view why, const Scope& scope) {
+    take_from(line, 0);
+    scope.warn(line.place, fmt::format("{} is left out: {}", line.text(), why));
+}
+
 // The last colon begins the port, also after an IPv6 address without brackets.
 std::pair<std::string, std::string> split_address(std::string text) {
+    const bool is_v6 = text.starts_with("ipv6@") || text.starts_with("tcp6@");
     for (const std::string_view family : {"ipv4@", "ipv6@", "tcp@", "tcp4@", "tcp6@"})
-        if (text.starts_with(family))
-            text =
-                (text[family.size()] == ':' && family.contains('6') && text.rfind(':') == family.size() ? "::" : "") +
-                text.substr(family.size());
+        if (text.starts_with(family)) text.erase(0, family.size());
     const auto colon = text.ends_with(']') ? text.npos : text.rfind(':');
     auto host = text.substr(0, colon);
     if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+    if (is_v6 && (host.empty() || host == "*")) host = "::";
     return {host, colon == text.npos ? "" : text.substr(colon + 1)};
 }
 
@@ -65,12 +70,19 @@ void add_certificates(const std::string& written, Bind& bind, const File& file) 
 void read_certificate_list(const Statement& line, const std::string& written, Bind& bind, File& file) {
     const auto lines = file.lines_in(written);
     if (!lines)
-        return file.scope.warn(line.place,
-                               fmt::format("{} cannot be read; put its files into `certificates`", written));
+        return file.scope.unsafe(line.place,
+                                 fmt::format("{} cannot be read; put its files into `certificates`", written));
     for (const auto& each : *lines) {
         add_certificates(each.substr(0, each.find_first_of(" \t")), bind, file);
-        if (each.contains("verify") || each.contains("ca-file"))
-            file.scope.warn(line.place, fmt::format("the options in {} are left out", written));
+        const auto open = each.find('[');
+        const auto options =
+            open == each.npos ? Words() : split_command(each.substr(open + 1, each.rfind(']') - open - 1));
+        for (std::size_t at = 0; at < options.size(); at += 2)
+            if (!is_among(options[at], "alpn npn ocsp-update"))
+                file.scope.unsafe(
+                    line.place,
+                    fmt::format("the options in {} are left out; in lvsd all names of a service have the same ones",
+                                written));
     }
 }
 
@@ -88,6 +100,10 @@ bool read_bind_option(const Statement& line, std::size_t& at, Bind& bind, std::s
         bind.alpn = line.take(++at);
     } else if (word == "ca-file") {
         bind.tls.client_ca.path = file.path_of(line.take(++at), file.ca_base);
+    } else if (word == "crl-file") {
+        file.scope.unsafe(
+            line.place, fmt::format("lvsd accepts revoked certificates until you append {} to the file of `client_ca`",
+                                    line.take(++at)));
     } else if (word == "verify") {
         verify = line.take(++at);
     } else if (word == "proto" && line.peek(at + 1) == "h2") {
@@ -124,8 +140,8 @@ bool read_server_tls(const Statement& line, std::size_t& at, Server& out, File& 
     } else if (is_among(word, "proto alpn")) {
         out.speaks_http2 = value == "h2";  // with "h2,http/1.1" the server speaks both
         if (word == "proto" && !is_among(value, "h1 h2")) return false;
-    } else if (!is_among(word, "ciphers ciphersuites ssl-min-ver check-alpn")) {
-        return is_among(word, "no-sslv3 no-tlsv10 no-tlsv11 no-tls-tickets force-tlsv12 force-tlsv13");
+    } else if (!is_among(word, "ciphers ciphersuites ssl-min-ver check-alpn") || value == "TLSv1.3") {
+        return is_among(word, "no-sslv3 no-tlsv10 no-tlsv11 no-tls-tickets force-tlsv12");
     }
     line.take(++at);
     return true;
@@ -147,10 +163,10 @@ bool read_server_flag(const std::string& word, Server& out) {
         out.proxy_protocol = !is_on ? off : name == "send-proxy" ? v1 : v2;
     } else if (word == "check-send-proxy") {
         out.checks_proxy = true;
-    } else if (word == "disabled") {
-        out.server.weight = Weight::of(0);
+    } else if (word == "disabled" || word == "enabled") {
+        out.is_disabled = word == "disabled";
     } else {
-        return word == "enabled" || word == "tfo";
+        return word == "tfo";
     }
     return true;
 }
@@ -339,7 +355,7 @@ bool read_tls_option(const Statement& line, std::size_t& at, model::TlsSettings&
         const auto version = word == "ssl-min-ver" ? line.take(++at) : "TLSv1.3";
         tls.min_version = version == "TLSv1.3" ? model::TlsVersion::v1_3 : model::TlsVersion::v1_2;
         if (!is_among(version, "TLSv1.2 TLSv1.3"))
-            file.scope.warn(line.place, "lvsd refuses clients that have only TLS 1.1 or older");
+            file.scope.warn(line.place, "lvsd refuses peers that have only TLS 1.1 or older");
     } else if (is_among(word, "ciphersuites curves ecdhe")) {
         line.take(++at);
         file.scope.note(line.place, "lvsd offers the usual curves, and the usual ciphers of TLS 1.3");
@@ -356,13 +372,22 @@ void read_bind(const Statement& line, Proxy& proxy, File& file) {
     for (auto at = first; at < line.size(); ++at)
         is_only_v6 |= line.peek(at) == "v6only";
     const auto addresses = bound_addresses(line.peek(first), is_only_v6);
-    if (!addresses) return file.scope.leave_out(line, "lvsd listens only on IP addresses with TCP ports");
+    const auto& written = line.peek(first);
+    if (written.starts_with('/') || is_among(written.substr(0, written.find('@')), "unix abns quic4 quic6"))
+        return leave_out_closed(line, "lvsd listens only on TCP ports", file.scope);
+    // Its clients could reach a service on all addresses instead.
+    if (!addresses) return file.scope.leave_out(line, "write its address and port as numbers");
     Bind bind{.source = &line, .addresses = *addresses, .tls = file.tls};
     line.take(0);
     line.take(first);
     std::string verify = "none";
     for (auto at = first + 1; at < line.size(); ++at)
-        if (const auto word = at; read_bind_option(line, at, bind, verify, file)) line.take(word);
+        if (const auto word = at; read_bind_option(line, at, bind, verify, file))
+            line.take(word);
+        else
+            skip_harmless_option(line, at, file.scope);
+    if (verify != "none" && bind.tls.client_ca.path.empty())
+        file.scope.unsafe(line.place, "without `client_ca`, lvsd asks no client for a certificate");
     if (verify == "none") bind.tls.client_ca = {};
     if (verify == "optional") bind.tls.client_certificate = model::ClientCertificate::optional;
     if (!bind.is_encrypted) bind.tls = {};
@@ -380,10 +405,13 @@ void read_server(const Statement& line, Proxy& proxy, File& file) {
         } else if (read_server_value(line.peek(at), line.peek(at + 1), server)) {
             line.take(word);
             line.take(++at);
+        } else {
+            skip_harmless_option(line, at, file.scope);
         }
     }
     if (first != 1 && !read_server_address(line.peek(first - 1), server.server))
-        return file.scope.leave_out(line, "a server of lvsd has an IP address or a host name, and a fixed port");
+        return leave_out_closed(line, "a server of lvsd has an IP address or a host name, and a fixed port",
+                                file.scope);
     for (std::size_t at = 0; at < first; ++at)
         line.take(at);
     if (first == 1) return void(proxy.default_server = std::move(server));

@@ -50,6 +50,25 @@ void add_pages(const std::map<int, std::string>& files, const std::map<int, std:
     }
 }
 
+bool has_test(const std::vector<Rule>& rules, auto is_wanted) {
+    for (const auto& rule : rules)
+        for (const auto& term : rule.condition)
+            if (std::ranges::any_of(term, is_wanted, &Literal::test)) return true;
+    return false;
+}
+
+// Whether a `bind` to all addresses would get the clients of this one.
+bool is_below_wildcard(const Bind& bind, const File& file) {
+    std::set<std::uint16_t> ports;
+    for (const auto& proxy : file.proxies)
+        for (const auto& other : proxy.binds)
+            for (const auto& each : other.addresses)
+                if (each.address.is_unspecified()) ports.insert(each.port);
+    return std::ranges::any_of(bind.addresses, [&ports](const Endpoint& each) {
+        return !each.address.is_unspecified() && ports.contains(each.port);
+    });
+}
+
 class ServiceMaker {
 public:
     ServiceMaker(const Proxy& frontend, const Bind& bind, const File& file, const std::string& name)
@@ -61,7 +80,10 @@ public:
     std::optional<model::VirtualService> make() {
         const auto* usual = file_.backend(frontend_.default_backend);
         const bool reads_http = frontend_.is_http || (usual != nullptr && usual->is_http);
-        auto outcomes = routes_of(frontend_, bind_, reads_http, file_, scope_);
+        const bool by_name = !bind_.is_encrypted &&
+                             has_test(frontend_.switches, [](const Test& each) { return each.set.match.passes_tls(); });
+        const auto reads = reads_http ? Reads::http : by_name ? Reads::hello : Reads::nothing;
+        auto outcomes = routes_of(frontend_, bind_, reads, file_, scope_);
         for (const auto& each : outcomes)
             if (each.backend != nullptr && !each.backend->servers.empty()) backends_.insert(each.backend);
         const auto answers = [](const Outcome& each) {
@@ -69,6 +91,8 @@ public:
         };
         if (backends_.empty() && (frontend_.is_for_operators || std::ranges::none_of(outcomes, answers))) {
             scope_.note(bind_.source->place, fmt::format("`{}` has no servers, and is left out", frontend_.name));
+            if (is_below_wildcard(bind_, file_))
+                unsafe(frontend_, "it is left out, so its clients reach the service on all addresses");
             return std::nullopt;
         }
         out_.match = bind_.addresses.front();
@@ -77,9 +101,7 @@ public:
         out_.certificates = bind_.certificates;
         out_.tls = bind_.tls;
         if (bind_.accepts_proxy) out_.proxy.proxy_protocol_from = {*parse_prefix("0.0.0.0/0"), *parse_prefix("::/0")};
-        read_admission(frontend_, reads_http, file_, scope_, out_.proxy);
-        const bool by_name =
-            std::ranges::any_of(outcomes, [](const Outcome& each) { return each.set.match.passes_tls(); });
+        read_admission(frontend_, bind_, reads, file_, scope_, out_.proxy);
         reads_http ? make_http(outcomes) : by_name ? make_passed(outcomes) : make_tcp(outcomes);
         settle_backends(reads_http);
         return std::move(out_);
@@ -90,9 +112,15 @@ private:
         scope_.warn(proxy.head->place, fmt::format("{}: {}", proxy.head->text(), text));
     }
 
+    void unsafe(const Proxy& proxy, std::string_view text) const {
+        scope_.unsafe(proxy.head->place, fmt::format("{}: {}", proxy.head->text(), text));
+    }
+
     void make_tcp(const std::vector<Outcome>& outcomes) {
         if (outcomes.size() > 1)
-            warn(frontend_, "a TCP service of lvsd has one list of servers, so only one backend is used");
+            unsafe(frontend_,
+                   "a TCP service of lvsd has one list of servers, so only one backend is used, for all clients; see "
+                   "`allow`");
         const auto& backend =
             backends_.contains(outcomes.back().backend) ? *outcomes.back().backend : **backends_.begin();
         backends_ = {&backend};
@@ -126,7 +154,6 @@ private:
             within_limits(timeout_of(frontend_, {"http-request", "client"}).value_or(proxy.header_timeout));
         proxy.idle_timeout = within_limits(
             timeout_of(frontend_, {"http-keep-alive", "http-request", "client"}).value_or(proxy.idle_timeout));
-        if (frontend_.takes_forwarded_client) proxy.trusted_proxies.written = {"0.0.0.0/0", "::/0"};
         add_pages(frontend_.error_files, {}, proxy.rules);
         if (!proxy.rules.error_pages.empty())
             scope_.at("error_pages").note({}, "copy these files elsewhere before you purge HAProxy");
@@ -168,7 +195,8 @@ private:
         lift(all, &model::Rules::response);
         lift(all, &model::Rules::allow);
         lift(all, &model::Rules::deny);
-        lift(all, &model::Rules::rate_limit);
+        // In a service, the exceptions from the rate are also exempt from the limit of connections.
+        if (out_.proxy.max_client_connections == 0) lift(all, &model::Rules::rate_limit);
         if (!served.empty()) out_.route_settings.timeout = served.back()->settings.timeout;
         for (auto* route : all)
             if (!takes_servers(*route)) route->settings = out_.route_settings;
@@ -193,8 +221,8 @@ private:
         };
         const auto out = common(backend.servers, of_server);
         if (!out && !backend.servers.empty())
-            warn(backend,
-                 "all servers of a route of lvsd have the same settings for TLS; these are those of the first");
+            unsafe(backend,
+                   "all servers of a route of lvsd have the same settings for TLS; these are those of the first");
         return backend.servers.empty() ? model::ServerTls{} : of_server(backend.servers.front());
     }
 
@@ -214,12 +242,13 @@ private:
         for (const auto& each : backend.servers) {
             auto server = each.server;
             server.forward = out_.forward;
+            if (each.is_disabled) server.weight = Weight::of(0);
             if (each.is_backup)
                 server.tier = static_cast<std::uint8_t>(backend.uses_all_backups ? 1 : std::min(++backups, 15));
             if (backend.cookie.empty() || !backend.is_http) server.cookie.clear();
             server.follows_port = server.address.port == 0 && has_ports && out_.forward == model::Forward::proxy;
             if (server.address.port == 0 && has_ports && !server.follows_port)
-                warn(backend, "a server of a route of lvsd has one port");
+                unsafe(backend, "a server of a route of lvsd has one port");
             if (server.address.port == 0) server.address.port = bind_.addresses.front().port;
             if (!server.host.empty() && out_.family == Family::ipv6) server.address.address = *IpAddress::parse("::");
             const auto is_same = [&server](const auto& host, const Endpoint& at) {
@@ -246,6 +275,8 @@ private:
             (!server.cookie.empty() && server.cookie != known.cookie))
             scope_.warn(source.source->place,
                         "another backend has this server, too; in lvsd it has one weight, tier, limit and cookie");
+        if (server.weight == Weight::of(0) && known.weight != server.weight)
+            scope_.unsafe(source.source->place, "this server got no requests from this backend, and now gets them");
         if (known.upper_threshold != 0)
             known.upper_threshold =
                 server.upper_threshold == 0 ? 0 : std::max(known.upper_threshold, server.upper_threshold);
@@ -281,9 +312,10 @@ private:
             if (backend->sticks_to_client)
                 out_.persistence = std::chrono::ceil<seconds>(std::clamp<Duration>(
                     backend->table.expire == Duration{} ? days(31) : backend->table.expire, seconds(1), days(31)));
-            if (backend->is_http != reads_http) warn(*backend, "its mode differs from that of the other backends");
-            if (backend != &frontend_ && !backend->content_rules.empty())
-                warn(*backend, "the rules of `tcp-request` in a backend are left out");
+            if (backend->is_http != reads_http) unsafe(*backend, "its mode differs from that of the other backends");
+            const auto accepts = [](const Rule& each) { return each.kind == Rule::Kind::accept; };
+            if (backend != &frontend_ && !std::ranges::all_of(backend->content_rules, accepts))
+                unsafe(*backend, "the rules of `tcp-request` in a backend are left out");
             for (const auto& server : backend->servers) {
                 protocols.insert(server.proxy_protocol);
                 out_.slow_start = std::max(out_.slow_start, server.slow_start);
@@ -292,8 +324,8 @@ private:
             }
         }
         if (protocols.size() > 1)
-            warn(frontend_,
-                 "in a service of lvsd, all servers get the same version of the PROXY protocol, or none does");
+            unsafe(frontend_,
+                   "in a service of lvsd, all servers get the same version of the PROXY protocol, or none does");
         if (!protocols.empty()) proxy.proxy_protocol = *protocols.begin();
         if (out_.persistence && out_.family == Family::ipv6) out_.persistence_prefix = 128;
         if (std::ranges::any_of(out_.servers, [](const auto& each) { return !each.host.empty(); }))
@@ -315,34 +347,35 @@ private:
 };
 
 bool reads_port(const Proxy& proxy) {
-    const auto has_port = [](const Term& term) {
-        return std::ranges::count(term, Test::Kind::port, [](const Literal& each) { return each.test.kind; }) != 0;
-    };
-    for (const auto* rules : {&proxy.request_rules, &proxy.late_rules, &proxy.switches, &proxy.response_rules})
-        for (const auto& rule : *rules)
-            if (std::ranges::any_of(rule.condition, has_port)) return true;
+    for (const auto* rules : {&proxy.connection_rules, &proxy.session_rules, &proxy.content_rules, &proxy.request_rules,
+                              &proxy.late_rules, &proxy.switches, &proxy.response_rules})
+        if (has_test(*rules, [](const Test& each) { return each.kind == Test::Kind::port; })) return true;
     return false;
 }
 
 // A service has addresses of one family, or "*" for both. Binds with the same options share one.
 std::vector<Bind> services_of(const Proxy& frontend, bool splits_ports) {
     std::vector<Bind> out;
-    std::set<Endpoint> all, taken;
+    std::set<Endpoint> taken;
+    std::map<Endpoint, const Bind*> all;
     for (const auto& bind : frontend.binds)
-        all.insert(bind.addresses.begin(), bind.addresses.end());
-    const auto is_star = [&all](const Endpoint& at) {
-        return at.address.is_unspecified() &&
-               std::ranges::all_of(model::wildcards(at.port),
-                                   [&all](const Endpoint& each) { return all.contains(each); });
+        for (const auto& each : bind.addresses)
+            all.emplace(each, &bind);
+    const auto options_of = [](const Bind& each) {
+        return std::tie(each.is_encrypted, each.accepts_proxy, each.certificates, each.tls);
+    };
+    const auto is_star = [&](const Endpoint& at) {
+        return at.address.is_unspecified() && std::ranges::all_of(model::wildcards(at.port), [&](const Endpoint& each) {
+                   return all.contains(each) && options_of(*all.at(each)) == options_of(*all.at(at));
+               });
     };
     for (const auto& bind : frontend.binds)
         for (const auto& address : bind.addresses) {
             if (taken.contains(address)) continue;
             const auto fits = [&](const Bind& other) {
                 const auto& first = other.addresses.front();
-                return std::tie(other.is_encrypted, other.accepts_proxy, other.certificates, other.tls) ==
-                           std::tie(bind.is_encrypted, bind.accepts_proxy, bind.certificates, bind.tls) &&
-                       !is_star(first) && !is_star(address) && first.address.family() == address.address.family() &&
+                return options_of(other) == options_of(bind) && !is_star(first) && !is_star(address) &&
+                       first.address.family() == address.address.family() &&
                        (!splits_ports || first.port == address.port);
             };
             auto found = std::ranges::find_if(out, fits);

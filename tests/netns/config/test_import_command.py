@@ -64,6 +64,7 @@ def test_a_script_that_keepalived_disables_needs_a_look(tmp_path):
     assert "needs script_user" in complaints("enable_script_security")
     script.chmod(0o757)
     assert "other users than root" in complaints("script_user root\nenable_script_security")
+    assert "lvsd refuses the result" in complaints("script_user root\nenable_script_security"), "root would run a script of anybody"
 
 
 def test_a_tracker_that_runs_as_root_may_signal_processes(tmp_path):

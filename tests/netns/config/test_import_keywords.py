@@ -124,12 +124,18 @@ def sample_file(path, line: str) -> str:
     return text + DEFINED if path[0] == "global_defs" else DEFINED + text
 
 
+def reviewed(done) -> str:
+    """The result, after the operator has accepted the loss of its protections."""
+    assert "unsafe_import = true" in done.stdout
+    return done.stdout.replace("unsafe_import = true", "")
+
+
 class Result:
     def __init__(self, done):
         assert done.returncode in (0, 2), done.stderr
         text = re.sub(r" \(line\s+(# )?\d+\)|\n# \(line \d+\)", "", done.stdout)
         self.status = done.returncode
-        self.settings = [line for line in text.splitlines() if line and not line.startswith("#")]
+        self.settings = [line for line in text.splitlines() if line and not line.startswith(("#", "unsafe_import"))]
         self.comments = " ".join(line[2:] for line in text.splitlines() if line.startswith("#"))
 
 
@@ -231,7 +237,7 @@ def test_elections_are_those_of_the_dump_of_keepalived(make_cluster):
     keepalived.stop()
     topology_part = keepalived.log().partition("< VRRP Topology >")[2].partition("------<")[0]
     dumps = topology_part.split(" VRRP Instance = ")[1:]
-    routers = effective(d1.directory / "lvsd.toml", run_import(keepalived.config, config).stdout)["virtual_router"]
+    routers = effective(d1.directory / "lvsd.toml", reviewed(run_import(keepalived.config, config)))["virtual_router"]
     assert len(dumps) == len(routers) == len(ELECTIONS)
     differences = []
     for lines, dump, router in zip(ELECTIONS, dumps, routers.values()):
@@ -326,7 +332,7 @@ def test_strict_mode_with_a_password_elects_one_master(make_cluster):
     d1, d2 = cluster["d1"], cluster["d2"]
     Keepalived(d1, STRICT % 255).start()
     wait_for(lambda: "192.0.2.1" in d1.addresses(), 20, "keepalived is master")
-    director = Director(d2, run_import(d2.directory / "keepalived.conf", STRICT % 100).stdout).start()
+    director = Director(d2, reviewed(run_import(d2.directory / "keepalived.conf", STRICT % 100))).start()
     director.wait_routers("backup")
     wait_for(lambda: director.status()["routers"][0]["instances"][0]["adverts_received"] > 0, 10, "lvsd accepts its adverts")
 

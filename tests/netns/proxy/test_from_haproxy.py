@@ -46,7 +46,8 @@ class Site:
         assert imported.returncode == (2 if remarks else 0) and all("decodes a query" in each for each in remarks), imported.stderr + text
         if self.director:
             self.director.stop()
-        self.director = Director(self.cluster["d1"], imported.stdout).start()
+        reviewed = imported.stdout.replace("unsafe_import = true", "")  # the queries of these tests mean the same to both
+        self.director = Director(self.cluster["d1"], reviewed).start()
         states = lambda: {each["state"] for each in self.director.status().get("services", [])}
         wait_for(lambda: states() == {"up"} if waits else states(), 60, "all servers are up")
 

@@ -14,6 +14,7 @@ namespace {
 const Options kHaproxyOptions{
     .host = "", .read_files = [](const std::string& path) {
         const std::map<std::string, std::string> files{{"/hosts.map", "# hosts\na.org one\nb.org two\n"},
+                                                       {"/list", "/a.pem [alpn h2 ssl-min-ver TLSv1.3] a.org\n"},
                                                        {"/blocked", "10.0.0.0/8\n"}};
         return files.contains(path) ? std::vector<SourceFile>{{path, files.at(path)}} : std::vector<SourceFile>();
     }};
@@ -51,9 +52,9 @@ TEST(Haproxy, RulesBecomePlainKeys) {
               "\nallow = \"10.0.0.1\"\n"},
              {"http-request set-header X-Real-IP \"%[src] 100%%\"", "set_headers = [\"X-Real-IP: ${client} 100%\"]"},
              {"http-request set-path /app%[path]", "rewrite = \"/app${path}\""},
-             {"stick-table type string size 1k store http_req_rate(1m)\nhttp-request track-sc1 hdr(Key)\nhttp-request "
+             {"stick-table type string size 1k store http_req_rate(1m)\nhttp-request track-sc1 hdr(Host)\nhttp-request "
               "deny deny_status 429 if { sc1_http_req_rate ge 11 }",
-              "rate_limit = \"10/1m\"\nrate_limit_by = \"header Key\""}}) {
+              "rate_limit = \"10/1m\"\nrate_limit_by = \"header Host\""}}) {
         const auto imported = from_haproxy(rules);
         EXPECT_THAT(imported.toml, testing::HasSubstr(keys)) << rules;
         EXPECT_EQ(warnings_of(imported), "") << rules;
@@ -62,11 +63,9 @@ TEST(Haproxy, RulesBecomePlainKeys) {
 
 TEST(Haproxy, EveryLossHasARemarkWithItsLine) {
     for (const auto* rule :
-         {"compression algo gzip", "use_backend two if { nbsrv(one) lt 1 }", "http-request set-header A %[date]",
-          "http-request lua.x", "http-response set-header A b if { status 200 }", "bind :81 ssl crt /a.pem strict-sni",
-          "bind /run/socket", "use_backend two if { hdr(host) -f /missing }",
-          "http-request auth unless { http_auth(users) }", "bind \":${PORT}\"", "use_backend two if nobody",
-          "http-request tarpit", ".if defined(X)"}) {
+         {"compression algo gzip", "bind /run/socket", "http-request auth unless { http_auth(users) }",
+          "http-request tarpit", "bind :81 mss 1400", "http-request cache-use c",
+          "http-request deny unless { ssl_c_used }", "use_backend two if { urlp(v) 2 }", "log \"$TARGET\" local0"}) {
         const auto imported = from_haproxy(rule);
         EXPECT_THAT(warnings_of(imported), testing::StartsWith("/haproxy.cfg:6: ")) << rule;
         EXPECT_TRUE(imported.is_valid) << imported.toml;
@@ -86,6 +85,76 @@ TEST(Haproxy, EveryLossHasARemarkWithItsLine) {
     EXPECT_EQ(limited(" if { path_beg /a }"), "");
     EXPECT_THAT(warnings_of(from_haproxy("use_backend two if { src 10.0.0.1 }", "tcp")),
                 testing::HasSubstr("only one backend is used"));
+}
+
+void expect_unsafe(const std::string& rules, const std::string& mode = "http") {
+    const auto imported = from_haproxy(rules, mode);
+    EXPECT_FALSE(imported.is_valid) << rules;
+    EXPECT_THAT(warnings_of(imported), testing::ContainsRegex("cfg:[0-9]+: UNSAFE: .*remove `unsafe_import`")) << rules;
+}
+
+TEST(Haproxy, AnUnknownWordCountsAsAProtection) {
+    for (const std::string before : {"",
+                                     "option",
+                                     "no option",
+                                     "filter",
+                                     "http-request",
+                                     "http-response",
+                                     "http-after-response",
+                                     "tcp-request connection",
+                                     "tcp-response content",
+                                     "http-request deny",
+                                     "http-request deny if",
+                                     "use_backend",
+                                     "bind :81",
+                                     "global\n",
+                                     "global\nssl-default-bind-options",
+                                     "global\nssl-default-server-options",
+                                     "defaults\n",
+                                     "defaults\ndefault-server",
+                                     "backend b\n",
+                                     "backend b\nserver s 10.0.0.3:80",
+                                     "backend b from"})
+        expect_unsafe(before + " novel");
+    for (const std::string rule : {"http-request deny", "http-request allow", "http-request del-header A",
+                                   "use_backend two", "tcp-request content reject", "redirect scheme https"})
+        expect_unsafe(rule + " if { novel }");
+}
+
+TEST(Haproxy, ALostProtectionMakesTheFileInvalid) {
+    for (const auto* rules : {"use_backend two if { nbsrv(one) lt 1 }",
+                              "http-request set-header A %[date]",
+                              "http-response set-header A b if { status 200 }",
+                              "bind :81 ssl crt /a.pem strict-sni",
+                              "use_backend two if { hdr(host) -f /missing }",
+                              "bind \":${PORT}\"",
+                              "userlist u\n.if defined(X)",
+                              "bind :81 ssl crt /a.pem crl-file /crl",
+                              "bind :81 ssl crt-list /list",
+                              "bind :81 accept-proxy\ntcp-request connection reject unless { src 10.0.0.1 }",
+                              "frontend g\nbind 192.0.2.1:80",
+                              "http-request del-header Upgrade",
+                              "http-request set-path /a%[path]\nhttp-request set-path /b%[path]",
+                              "use_backend %[hdr(x),map(/hosts.map)]",
+                              "global\ntune.http.maxhdr 20",
+                              "http-request deny if { src_get_gpc0 gt 0 }",
+                              "use_backend b if { urlp(v) 2 }\nbackend b\nhttp-request deny",
+                              "listen l\nbind :81\nserver a 10.0.0.1:80\nserver b 10.0.0.2:80 send-proxy",
+                              "listen l\nbind :81\nserver a 10.0.0.1:80\nserver b 10.0.0.2:80 ssl",
+                              "listen l\nbind :81\nserver a 10.0.0.1:80 ssl ssl-min-ver TLSv1.3"})
+        expect_unsafe(rules);
+    const std::string table = "stick-table type ip size 1k store http_req_rate(1m),conn_rate(1m),conn_cur\n";
+    expect_unsafe(table +
+                  "http-request track-sc0 hdr(x-forwarded-for)\nhttp-request deny if { sc0_http_req_rate gt 5 }");
+    expect_unsafe(table + "http-request track-sc0 src if { path /a }\nhttp-request deny if { src_http_req_rate gt 5 }");
+    for (const std::string counter : {"sc0_conn_rate", "sc0_conn_cur"})
+        expect_unsafe(table + "tcp-request connection track-sc0 src\ntcp-request connection reject if { " + counter +
+                          " gt 5 } || { " + counter + " gt 50 }",
+                      "tcp");
+}
+
+TEST(Haproxy, EachFamilyHasTheOptionsOfItsBind) {
+    EXPECT_THAT(from_haproxy("bind :::80 v6only ssl crt /a.pem").toml, testing::HasSubstr("/a.pem"));
 }
 
 TEST(Haproxy, ManyRulesStayFewRoutesOrSayThatTheyDoNot) {

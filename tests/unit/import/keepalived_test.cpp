@@ -291,6 +291,26 @@ TEST(ImportAccount, DifferencesNeedALook) {
         EXPECT_THAT(complaints(import(instance(kAddress + settings))), HasSubstr(expected)) << settings;
 }
 
+TEST(ImportAccount, ALostProtectionMakesTheFileInvalid) {
+    const auto with = [](const std::string& settings) { return instance(kAddress + settings); };
+    for (const auto& text :
+         {with("no_accept"), with("strict_mode"), with("authentication {\nauth_type AH\nauth_pass x\n}"),
+          with("auth_hmac {\nmode enforce\n}"), with("authentication {\nauth_type PASS\nauth_pass ${_ENV WORD}\n}"),
+          with("vrf red"), with("unicast_peer {\n192.0.2.2 max_ttl 9\n}"),
+          with("virtual_rules {\nnot from 10.0.0.0/8 prohibit\n}"), with("include /missing.conf"),
+          "net_namespace x\n" + with(""), "static_routes {\nblackhole 10.0.0.0/8\n}\n" + with(""),
+          "global_defs {\nstartup_script /bin/firewall\n}\n" + with("")}) {
+        const auto imported = import(text);
+        EXPECT_FALSE(imported.is_valid) << text;
+        EXPECT_THAT(complaints(imported), HasSubstr(": UNSAFE: ")) << text;
+    }
+    for (const auto* settings :
+         {"dont_track_primary", "auth_hmac {\nmode permissive\n}", "virtual_routes {\nblackhole 10.0.0.0/8\n}"})
+        EXPECT_TRUE(import(with(settings)).is_valid) << settings;
+    EXPECT_FALSE(
+        import("virtual=192.0.2.1:80\n\treal=10.0.0.1:80 gate\n\tchecktype=off\n", Format::ldirectord).is_valid);
+}
+
 TEST(ImportAccount, RemarksHaveNoPassword) {
     const auto imported = import(instance("authentication {\nauth_type PASS\nauth_pass one hidden\n}"));
     EXPECT_TRUE(imported.needs_review());
@@ -302,6 +322,7 @@ TEST(ImportAccount, ManyNotesDoNotHideALook) {
     for (int i = 0; i < 2100; ++i)
         text += "vrrp_script s" + std::to_string(i) + " {\n}\n";
     EXPECT_TRUE(import(text + "net_namespace x\n" + instance("priority 1 2")).needs_review());
+    EXPECT_FALSE(import(text + instance(kAddress + std::string("no_accept"))).is_valid);
     EXPECT_THAT(complaints(import(text)), HasSubstr("too many remarks"));
 }
 
