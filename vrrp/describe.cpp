@@ -85,6 +85,8 @@ std::string describe_waiting(Waiting waiting, const model::VirtualRouter* router
                                router != nullptr && (router->source4 || router->source6)
                                    ? ", or not the configured source address"
                                    : "");
+        case Waiting::virtual_address:
+            return "FAULT: lvsd cannot add the virtual addresses";
         case Waiting::fault:
             return "FAULT: a tracker reports a fault";
     }
@@ -131,6 +133,11 @@ std::string explain(Reason reason, const std::optional<PeerAdvert>& other) {
             return "kept its role when lvsd restarted";
     }
     return {};
+}
+
+std::string describe(const Failure& failure) {
+    return describe_trouble(
+        {.router = {}, .trouble = failure.trouble, .error = failure.error, .address = failure.address}, nullptr);
 }
 
 std::string describe(const Event& event, const model::VirtualRouter* router) {

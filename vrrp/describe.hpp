@@ -18,5 +18,7 @@ namespace lvs::vrrp {
 [[nodiscard]] std::string describe_waiting(Waiting waiting, const model::VirtualRouter* router);
 // Why a virtual router changed its state, for people: "took over: 192.0.2.3 was silent for 330 ms".
 [[nodiscard]] std::string explain(Reason reason, const std::optional<PeerAdvert>& other);
+// "address-add 2001:db8::1: Permission denied"
+[[nodiscard]] std::string describe(const Failure& failure);
 
 }  // namespace lvs::vrrp

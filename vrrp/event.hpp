@@ -11,8 +11,9 @@
 
 namespace lvs::vrrp {
 
-// The condition that a router waits for before it can run.
-enum class Waiting : std::uint8_t { none, interface, link, address, fault };
+// The condition that a router waits for before it can run. `address`: one of its own; `virtual_address`: the kernel
+// refuses one.
+enum class Waiting : std::uint8_t { none, interface, link, address, fault, virtual_address };
 [[nodiscard]] std::string_view to_string(Waiting waiting);  // "interface"
 
 enum class Trouble : std::uint8_t {
@@ -23,7 +24,7 @@ enum class Trouble : std::uint8_t {
     send,            // adverts cannot be sent; reported once until it works again
     address_add,     // `address` could not be added
     address_remove,  // `address` could not be removed
-    virtual_mac,     // the device for the virtual MAC could not be created or set up; a master
+    virtual_mac,     // the device for the virtual MAC could not be created or set up; lvsd
                      // retries this, like every addition, after 1 s, up to 30 s
     misconfigured,   // another router's adverts list different addresses
     not_owner,       // priority 255, but the interface has none of the addresses as its own
@@ -35,9 +36,18 @@ enum class Trouble : std::uint8_t {
     stray_removed,   // another program had added `address` to this backup; lvsd removed it
     stray_left,      // the same, but removing it is unsafe; reported at most once a minute
     heartbeat,       // our kernel module refuses the adverts, so it cannot send them during a stall
+    duplicate,       // duplicate address detection found another host with `address`
     device,          // `device` is missing, down or without carrier; an empty name: all interfaces work again
 };
 [[nodiscard]] std::string_view to_string(Trouble trouble);  // "address-add"
+inline constexpr std::size_t kTroubles = static_cast<std::size_t>(Trouble::device) + 1;
+
+// A trouble that lasts.
+struct Failure {
+    Trouble trouble = Trouble::none;
+    int error = 0;  // errno; 0: there is no failure
+    std::optional<IpAddress> address = std::nullopt;
+};
 
 // The other router that was heard last before a change of state, if one was heard in the old state.
 struct PeerAdvert {

@@ -96,6 +96,8 @@ std::string_view to_string(Waiting waiting) {
             return "link";
         case Waiting::address:
             return "address";
+        case Waiting::virtual_address:
+            return "virtual-address";
         case Waiting::fault:
             return "fault";
     }
@@ -115,6 +117,7 @@ std::string_view to_string(Trouble trouble) {
         case Trouble::send:
             return "send";
         case Trouble::address_add:
+        case Trouble::duplicate:
             return "address-add";
         case Trouble::address_remove:
             return "address-remove";

@@ -42,6 +42,8 @@ struct RouterStatus {
     std::string missing_device;               // an unusable interface that an address or a route names, or empty
     bool missing_device_exists = false;       // it is only down or without carrier
     bool held = false, yields = false;        // by the operator: hold(), failover()
+    Refused refused = Refused::none;
+    std::vector<Failure> failures;
     std::vector<TrackStatus> tracks;
     std::vector<PeerStatus> peers;   // the routers heard most recently, at most kMaxPeers
     Duration latest_advert{};        // the longest delay of one of our adverts

@@ -43,4 +43,9 @@ Verdict with_handicap(Verdict verdict, Priority priority) {
             .fault = verdict.fault || priority.value() == kOwner || priority.value() <= kHandicapped};
 }
 
+Verdict with_refused(Verdict verdict, Priority priority, Refused refused) {
+    if (refused == Refused::some) return with_handicap(verdict, priority);
+    return {.adjust = verdict.adjust, .fault = verdict.fault || refused == Refused::all};
+}
+
 }  // namespace lvs::vrrp

@@ -286,6 +286,14 @@ inline constexpr std::uint8_t kHandicapped = 8;  // the highest priority with a 
 // kHandicapped or less would not show the handicap. So these get a fault.
 [[nodiscard]] Verdict with_handicap(Verdict verdict, Priority priority);
 
+// How many virtual addresses of a router, or of a sync group, the kernel refuses.
+enum class Refused : std::uint8_t { none, some, all };
+[[nodiscard]] constexpr Refused combine(Refused a, Refused b) {
+    return a == b ? a : Refused::some;
+}
+// A director that can hold no address gets a fault. With some it gets a handicap, and serves them if no other one can.
+[[nodiscard]] Verdict with_refused(Verdict verdict, Priority priority, Refused refused);
+
 // ---- pacing -----------------------------------------------------------------------------------------------
 
 // A token bucket: how many announcements may leave an interface now.

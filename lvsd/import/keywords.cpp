@@ -110,8 +110,7 @@ constexpr std::array kKeywords = std::to_array<Keywords>({
      "skip_check_adv_addr check_unicast_src lower_prio_no_advert higher_prio_send_advert owner_ignore_adverts "
      "timer_expired_backup",
      kNote, kAdverts},
-    {Block::instance, "promote_secondaries", kLook,
-     "set net.ipv4.conf.all.promote_secondaries = 1, unless systemd has done so"},
+    {Block::instance, "promote_secondaries", kNote, "lvsd always promotes them when it removes an address"},
     {Block::instance, "vmac_xmit_base", kLook, "lvsd has no setting for the MAC address of its adverts"},
     {Block::instance, "use_vmac_addr", kLook, "addresses on other interfaces get no virtual MAC address"},
     {Block::instance, "use_ipvlan", kLook, "the addresses are on the interface itself; virtual_mac is another way"},

@@ -80,7 +80,6 @@ AddressSet::AddressSet(int index, Plan plan, std::shared_ptr<Device> device)
         const int named = plan_.places[i];
         const int place = named != 0 ? named : index;
         add_.push_back(add_message(place, plan_.addresses[i], device_ != nullptr && named == 0));
-        remove_.push_back(remove_message(place, plan_.addresses[i]));
     }
     for (const auto& route : plan_.routes)
         routes_id_ += hash_of({reinterpret_cast<const char*>(route.add.data()), route.add.size()});
@@ -90,12 +89,15 @@ AddressSet::AddressSet(int index, Plan plan, std::shared_ptr<Device> device)
 void AddressSet::move_to(int index) {
     if (index == index_) return;
     index_ = index;
-    for (auto* messages : {&add_, &remove_})
-        for (std::size_t i = 0; i < messages->size(); ++i) {
-            if (plan_.places[i] != 0) continue;
-            auto* header = reinterpret_cast<nlmsghdr*>((*messages)[i].data());
-            static_cast<ifaddrmsg*>(nlmsg_data(header))->ifa_index = static_cast<std::uint32_t>(index);
-        }
+    for (std::size_t i = 0; i < add_.size(); ++i) {
+        if (plan_.places[i] != 0) continue;
+        auto* header = reinterpret_cast<nlmsghdr*>(add_[i].data());
+        static_cast<ifaddrmsg*>(nlmsg_data(header))->ifa_index = static_cast<std::uint32_t>(index);
+    }
+}
+
+PlacedAddress AddressSet::placed(std::size_t i) const {
+    return {plan_.places[i] != 0 ? plan_.places[i] : index_, Prefix(plan_.addresses[i])};
 }
 
 // ---- VRRP thread ---------------------------------------------------------------------------------------
@@ -177,22 +179,28 @@ AddressResult AddressWriter::carry_out(const AddressJob& job) {
         if (job.kind == Kind::sweep_with_routes) (void)clear_routes();
         return result;
     }
+    if (job.kind == Kind::probe) {
+        probe(job, result);
+        return result;
+    }
     auto& set = *job.set;
     if (job.kind == Kind::prepare) {
         (void)ready(set, false, result);
     } else if (job.kind == Kind::remove_stray) {
-        const int error = netlink_.request(remove_message(job.stray_index, job.stray)).error;
-        result.error = error == EADDRNOTAVAIL ? 0 : error;
-        result.failed = job.stray.address;
+        result.error = remove_from_kernel({job.foreign}).front();
+        result.failed = job.foreign.prefix.address;
     } else if (job.kind == Kind::destroy) {
         devices_.destroy(*set.device_);
     } else if (job.kind == Kind::remove) {
-        remove(set, result);
+        remove_routes(set, result);
+        remove_addresses(set, result);
         if (set.device_ && set.device_->index != 0) (void)devices_.set_up(*set.device_, false);
     } else {
         if (job.old_set) inherit(set, *job.old_set);
+        if (job.kind == Kind::add_behind) remove_addresses(set, result, &job.foreign);
         if (ready(set, true, result)) add(set, job.old_set.get(), result);
-        if (job.old_set) remove(*job.old_set, result);
+        if (job.old_set) remove_routes(*job.old_set, result);
+        if (job.old_set) remove_addresses(*job.old_set, result);
     }
     result.held = static_cast<std::uint32_t>(std::count(job.set->ours_.begin(), job.set->ours_.end(), true));
     return result;
@@ -200,8 +208,11 @@ AddressResult AddressWriter::carry_out(const AddressJob& job) {
 
 void AddressWriter::sweep() {
     devices_.sweep();
+    std::vector<PlacedAddress> addresses;
     for (const auto& [index, prefix] : *leftovers_)
-        netlink_.request(remove_message(index, prefix));
+        addresses.push_back({index, prefix});
+    std::ranges::reverse(addresses);  // as in remove_addresses()
+    remove_from_kernel(addresses);
     leftovers_.reset();
 }
 
@@ -248,10 +259,12 @@ void AddressWriter::add(AddressSet& set, AddressSet* old_set, AddressResult& res
         for (std::size_t i = from; i < to; ++i) {
             const int error = errors[i - from];
             if (error == 0 && set.ours_[i] && !result.restored) result.restored = set.plan_.addresses[i].address;
-            const int place = set.plan_.places[i] != 0 ? set.plan_.places[i] : set.index_;
-            const bool was_left = leftovers_ && leftovers_->erase({place, Prefix(set.plan_.addresses[i])}) != 0;
+            const auto [place, prefix] = set.placed(i);
+            const bool was_left = leftovers_ && leftovers_->erase({place, prefix}) != 0;
             if (error == 0 || was_left) set.ours_[i] = true;
-            if (error == 0 || error == EEXIST || result.error != 0) continue;
+            const bool is_there = error == 0 || error == EEXIST;
+            result.has_any = result.has_any || is_there;
+            if (is_there || result.error != 0) continue;
             result.error = error;
             result.failed = set.plan_.addresses[i].address;
         }
@@ -287,37 +300,68 @@ void AddressWriter::add_routes(AddressSet& set, AddressResult& result) {
 void AddressWriter::remove_routes(AddressSet& set, AddressResult& result) {
     for (std::size_t i = set.our_routes_.size(); i-- > 0;) {
         if (!set.our_routes_[i]) continue;
-        set.our_routes_[i] = false;
         const int error = netlink_.request(set.plan_.routes[i].remove).error;
-        const bool gone = error == ESRCH || error == ENOENT || error == ENODEV;
-        if (error == 0 || gone || result.route_error != 0) continue;
-        result.route_error = error;
-        result.failed_route = set.plan_.routes[i].about;
+        if (error == 0 || error == ESRCH || error == ENOENT || error == ENODEV)
+            set.our_routes_[i] = false;
+        else
+            result.route_removal = {Trouble::route_remove, error, set.plan_.routes[i].about};
     }
 }
 
-// Removes only the addresses that we added.
-void AddressWriter::remove(AddressSet& set, AddressResult& result) {
-    remove_routes(set, result);
-    std::vector<netlink::Bytes> messages;
+// Removes only the addresses that we added. The last goes first, so that the kernel need not promote each in turn.
+void AddressWriter::remove_addresses(AddressSet& set, AddressResult& result, const PlacedAddress* subnet) {
+    std::vector<PlacedAddress> addresses;
     std::vector<std::size_t> places;
-    for (std::size_t i = 0; i < set.remove_.size(); ++i) {
-        if (!set.ours_[i]) continue;
-        messages.push_back(set.remove_[i]);
+    for (std::size_t i = set.ours_.size(); i-- > 0;) {
+        const auto address = set.placed(i);
+        const bool is_meant =
+            subnet == nullptr || (subnet->index == address.index && share_subnet(subnet->prefix, address.prefix));
+        if (!set.ours_[i] || !is_meant) continue;
+        addresses.push_back(address);
         places.push_back(i);
     }
-    for (std::size_t from = 0; from < messages.size(); from += kChunk) {
-        const auto to = std::min(from + kChunk, messages.size());
-        const auto errors = netlink_.batch(std::span(messages).subspan(from, to - from));
-        for (std::size_t i = from; i < to; ++i) {
-            const int error = errors[i - from];
+    const auto errors = remove_from_kernel(addresses);
+    for (std::size_t i = 0; i < errors.size(); ++i) {
+        if (errors[i] == 0)
             set.ours_[places[i]] = false;
-            if (error == 0 || error == EADDRNOTAVAIL || error == ENODEV || result.error != 0) continue;
-            result.error = error;
-            result.failed = set.plan_.addresses[places[i]].address;
-        }
+        else
+            result.removal = {Trouble::address_remove, errors[i], addresses[i].prefix.address};
     }
+}
+
+// Without promote_secondaries, the kernel removes all IPv4 addresses of a subnet together with the first one.
+std::vector<int> AddressWriter::remove_from_kernel(const std::vector<PlacedAddress>& addresses) {
+    std::map<int, bool> is_changed;  // by interface
+    std::vector<netlink::Bytes> messages;
+    for (const auto& [index, prefix] : addresses) {
+        if (prefix.address.is_v4() && !is_changed.contains(index))
+            is_changed[index] = devices_.set_promote_secondaries(index, true);
+        messages.push_back(remove_message(index, prefix));
+    }
+    std::vector<int> errors;
+    for (std::size_t from = 0; from < messages.size(); from += kChunk)
+        for (const int error :
+             netlink_.batch(std::span(messages).subspan(from, std::min(kChunk, messages.size() - from))))
+            errors.push_back(error == EADDRNOTAVAIL || error == ENODEV || error == ENXIO ? 0 : error);
+    for (const auto& [index, changed] : is_changed)
+        if (changed) devices_.set_promote_secondaries(index, false);
+    return errors;
+}
+
+// Only the first probe that succeeds has the address for a moment, and nobody announces it.
+void AddressWriter::probe(const AddressJob& job, AddressResult& result) {
     result.complete = true;
+    if (!job.set) return;
+    auto& set = *job.set;
+    if (!ready(set, job.probes_device, result)) return;
+    if (job.probes_device && set.device_) (void)devices_.set_up(*set.device_, false);
+    for (std::size_t i = 0; i < set.add_.size(); ++i) {
+        if (set.plan_.addresses[i].address != job.probed) continue;
+        const int error = netlink_.request(set.add_[i]).error;
+        if (error == 0) remove_from_kernel({set.placed(i)});
+        result.error = error == EEXIST ? 0 : error;
+        result.failed = job.probed;
+    }
 }
 
 }  // namespace lvs::vrrp::io

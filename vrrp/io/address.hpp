@@ -20,6 +20,7 @@
 #include "lvsd/runtime/netlink.hpp"
 #include "vrrp/io/device.hpp"
 #include "vrrp/io/io.hpp"
+#include "vrrp/io/link.hpp"
 #include "vrrp/io/queues.hpp"
 #include "vrrp/io/route.hpp"
 
@@ -47,11 +48,12 @@ public:
 private:
     friend class AddressWriter;
     void move_to(int index);  // address thread
+    [[nodiscard]] PlacedAddress placed(std::size_t i) const;
     int index_;
     std::shared_ptr<Device> device_;  // shared with the instance, and with the set that replaces this one on a reload
     Plan plan_;
-    std::vector<netlink::Bytes> add_, remove_;  // one netlink message each
-    std::vector<bool> ours_;                    // whether we added it; address thread only
+    std::vector<netlink::Bytes> add_;  // one netlink message each
+    std::vector<bool> ours_;           // whether we added it; address thread only
     std::vector<bool> our_routes_;
     std::uint64_t routes_id_ = 0;
 };
@@ -60,7 +62,9 @@ struct AddressJob {
     enum class Kind : std::uint8_t {
         none,
         prepare,
+        probe,  // repeats a failed step of an addition, and undoes it at once; `set` may be null
         add,
+        add_behind,  // like add, but first removes the addresses in the subnet of `foreign`
         remove,
         replace,
         destroy,
@@ -72,10 +76,11 @@ struct AddressJob {
     Kind kind = Kind::none;
     std::uint32_t router = 0;  // copied to the result
     Family family = Family::ipv4;
-    std::shared_ptr<AddressSet> set = nullptr;      // shared: a removal can outlive its router
-    std::shared_ptr<AddressSet> old_set = nullptr;  // replace: addresses in both sets stay
-    int stray_index = 0;                            // remove_stray: the interface of the address
-    Prefix stray{};                                 // remove_stray: an address that is not ours
+    std::shared_ptr<AddressSet> set = nullptr;       // shared: a removal can outlive its router
+    std::shared_ptr<AddressSet> old_set = nullptr;   // replace: addresses in both sets stay
+    PlacedAddress foreign{};                         // remove_stray, add_behind: an address that is not ours
+    std::optional<IpAddress> probed = std::nullopt;  // probe: the address to try
+    bool probes_device = false;                      // probe: try to set the device up
 };
 
 struct AddressResult {
@@ -91,6 +96,8 @@ struct AddressResult {
     int route_error = 0;
     std::optional<IpAddress> failed_route = std::nullopt;
     std::optional<IpAddress> restored = std::nullopt;  // the first entry that was missing and added again
+    bool has_any = false;                              // additions: the kernel has at least one address of the set
+    Failure removal{Trouble::address_remove}, route_removal{Trouble::route_remove};
 };
 
 class AddressWriter {
@@ -120,7 +127,11 @@ private:
     [[nodiscard]] AddressResult carry_out(const AddressJob& job);
     [[nodiscard]] bool ready(AddressSet& set, bool up, AddressResult& result);
     void add(AddressSet& set, AddressSet* old_set, AddressResult& result);  // `old_set`: null if none is replaced
-    void remove(AddressSet& set, AddressResult& result);
+    void probe(const AddressJob& job, AddressResult& result);
+    // With `subnet`, only the addresses that share a subnet and an interface with it.
+    void remove_addresses(AddressSet& set, AddressResult& result, const PlacedAddress* subnet = nullptr);
+    // Every removal of an address goes through here. Returns an errno for each, or 0 if it is gone.
+    std::vector<int> remove_from_kernel(const std::vector<PlacedAddress>& addresses);
     void add_routes(AddressSet& set, AddressResult& result);
     void remove_routes(AddressSet& set, AddressResult& result);
     static void inherit(AddressSet& set, AddressSet& old_set);

@@ -187,7 +187,7 @@ int MacvlanManager::configure(const Device& device, const std::string& alias, st
 }
 
 // Turns off address generation and router advertisements, and all of IPv6 on a device for IPv4. A kernel without IPv6
-// has none of these files.
+// has none of these files. A container cannot write them; for IPv4 it is enough that the device generates no address.
 int MacvlanManager::configure_ipv6(const Device& device) {
     const std::string all = "/proc/sys/net/ipv6/conf/";
     const auto directory = all + device.name + "/";
@@ -198,9 +198,21 @@ int MacvlanManager::configure_ipv6(const Device& device) {
         values.emplace_back("forwarding", read_sysctl(all + device.parent_name + "/forwarding", "0"));
     for (const auto& [name, value] : values) {
         const int error = write_sysctl(directory + name, value);
-        if (error != 0 && error != ENOENT) return error;
+        if (error != 0 && error != ENOENT)
+            return device.family == Family::ipv4 ? generate_no_address(device.index) : error;
     }
     return 0;
+}
+
+int MacvlanManager::generate_no_address(int index) {
+    const auto message = link_message(RTM_SETLINK, 0, index);
+    auto* m = message.get();
+    auto* families = nla_nest_start(m, IFLA_AF_SPEC);
+    auto* inet6 = nla_nest_start(m, AF_INET6);
+    nla_put_u8(m, IFLA_INET6_ADDR_GEN_MODE, IN6_ADDR_GEN_MODE_NONE);
+    nla_nest_end(m, inet6);
+    nla_nest_end(m, families);
+    return transact(message);
 }
 
 int MacvlanManager::remove(int index) {
@@ -278,13 +290,25 @@ std::uint32_t MacvlanManager::vrf_of(int index) {
 }
 
 int MacvlanManager::write_settings(int index, const ArpSettings& settings) {
+    return write_values(index,
+                        {{IPV4_DEVCONF_ARP_IGNORE, settings.ignore}, {IPV4_DEVCONF_ARP_ANNOUNCE, settings.announce}});
+}
+
+bool MacvlanManager::set_promote_secondaries(int index, bool on) {
+    std::vector<std::uint32_t> settings;
+    if (read_settings(index, settings) == 0 && (setting(settings, IPV4_DEVCONF_PROMOTE_SECONDARIES) != 0) == on)
+        return false;
+    return write_values(index, {{IPV4_DEVCONF_PROMOTE_SECONDARIES, on ? 1U : 0U}}) == 0;
+}
+
+int MacvlanManager::write_values(int index, std::initializer_list<std::pair<int, std::uint32_t>> values) {
     const auto message = link_message(RTM_SETLINK, 0, index);
     auto* m = message.get();
     auto* families = nla_nest_start(m, IFLA_AF_SPEC);
     auto* inet = nla_nest_start(m, AF_INET);
     auto* conf = nla_nest_start(m, IFLA_INET_CONF);
-    nla_put_u32(m, IPV4_DEVCONF_ARP_IGNORE, settings.ignore);
-    nla_put_u32(m, IPV4_DEVCONF_ARP_ANNOUNCE, settings.announce);
+    for (const auto& [which, value] : values)
+        nla_put_u32(m, which, value);
     nla_nest_end(m, conf);
     nla_nest_end(m, inet);
     nla_nest_end(m, families);

@@ -63,6 +63,8 @@ public:
     // Removes the leftover devices that no router uses, and restores the settings of their parents. Sets the devices of
     // backups down.
     void sweep();
+    // For any interface, and also with a read-only /proc/sys. Returns whether it has changed the setting.
+    bool set_promote_secondaries(int index, bool on);
 
 private:
     int create(Device& device);
@@ -77,6 +79,8 @@ private:
     int set_up(int index, bool up);
     int read_settings(int index, std::vector<std::uint32_t>& settings);  // indexed by IPV4_DEVCONF_* - 1
     int write_settings(int index, const ArpSettings& settings);
+    int write_values(int index, std::initializer_list<std::pair<int, std::uint32_t>> values);  // by IPV4_DEVCONF_*
+    int generate_no_address(int index);
     int read_link(int index);  // into link_
     int transact(const netlink::Message& message) { return netlink_.request(netlink::bytes_of(message)).error; }
     struct Parent {

@@ -197,7 +197,7 @@ std::optional<IpAddress> Instance::pick_source(const Link& link) const {
 Waiting Instance::missing(const Link* link, IpAddress& source) const {
     if (link == nullptr) return Waiting::interface;
     if (!link->up) return Waiting::link;
-    if (verdict_.fault) return Waiting::fault;
+    if (verdict_.fault) return refused_ == Refused::none ? Waiting::fault : Waiting::virtual_address;
     const auto found = pick_source(*link);
     if (!found) return Waiting::address;
     source = *found;
@@ -220,6 +220,7 @@ void Instance::update(Time now, const Link* link) {
     machine_.handle(now, SourceChanged{source}, effects_);
     perform(now);
     if (were_down) restore(now);
+    restore_primary();
     if ((were_down || renamed) && machine_.state() == State::master) on(now, Announce{});
 }
 
@@ -239,14 +240,13 @@ void Instance::wait_for(Time now, Waiting waiting) {
 void Instance::begin(Time now, const Link& link, const IpAddress& source) {
     int error = 0;
     port_ = host_.join(*this, link, error);
+    report(now, {Trouble::socket, error});
     if (port_ == nullptr) {
-        if (std::exchange(join_error_, error) != error) trouble(now, Trouble::socket, error);
         if (!join_at_) join_at_ = joining_again_.next(now);
         return;
     }
     joining_again_.reset();
     join_at_.reset();
-    join_error_ = 0;
     make_set(link);
     if (announced_waiting_) wait_for(now, Waiting::none);
     announced_waiting_ = false;
@@ -351,7 +351,7 @@ void Instance::advance(Time now) {
         if (now - *due > kLateAdvert) ++late_adverts_;
     }
     perform(now);
-    if (restore_at_ && now >= *restore_at_) restore(now);
+    if (restore_at_ && now >= *restore_at_) retry(now);
     if (!join_at_ || now < *join_at_) return;
     join_at_.reset();
     update(now, host_.link(router_.interface));
@@ -446,8 +446,7 @@ void Instance::on(Time now, const SendAdvert& effect) {
         if (const int failed = transmit(advert, peer.address); failed != 0) error = failed;
     }
     send_copies(advert);
-    if (error != 0 && !link_lost_ && send_error_ == 0) trouble(now, Trouble::send, error);
-    send_error_ = error;
+    if (!link_lost_) report(now, {Trouble::send, error});
     if (effect.priority != 0) renew_heartbeat(now, advert);
 }
 
@@ -465,12 +464,12 @@ int Instance::transmit(const Advert& advert, const IpAddress& destination) {
 void Instance::on(Time, const AddAddresses&) {
     adding_ = true;
     set_->wanted = true;
-    reported_failures_ = {};
-    restoring_again_.reset();
     post(AddressJob::Kind::add);
 }
 
-void Instance::on(Time, const RemoveAddresses&) {
+void Instance::on(Time now, const RemoveAddresses&) {
+    for (const auto of_master : {Trouble::send, Trouble::heartbeat, Trouble::route_add, Trouble::duplicate})
+        report(now, {of_master});
     end_heartbeat();
     next_announcement_ = SIZE_MAX;
     adding_ = missed_ = false;
@@ -571,6 +570,8 @@ RouterStatus Instance::status() const {
     if (machine_.running()) status.source = machine_.source();
     status.master = machine_.master();
     status.addresses = held_;
+    status.refused = refused_;
+    std::ranges::copy_if(failures_, std::back_inserter(status.failures), &Failure::error);
     if (const auto* device = missing_device()) status.missing_device = *device;
     status.missing_device_exists = host_.link(status.missing_device) != nullptr;
     status.address_list_mismatches = list_mismatches_;

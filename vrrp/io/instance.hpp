@@ -125,6 +125,8 @@ public:
     [[nodiscard]] Time announces_after() const { return announces_after_; }
     // The first other interface of an address or a route that does not exist, is down or has no carrier; or null.
     [[nodiscard]] const std::string* missing_device() const;
+    // The addresses that it cannot hold: the kernel refuses them, or there is a missing_device().
+    [[nodiscard]] Refused unavailable() const;
     // True if the kernel chooses the interface of some route. A change of any interface may then remove that route.
     [[nodiscard]] bool depends_on_any_link() const;
     [[nodiscard]] RouterStatus status() const;
@@ -183,7 +185,13 @@ private:
         bool renamed = false;    // the MAC address of an interface changed
     };
     Found find_devices();
-    void emit_failures(Time now, const AddressResult& result);
+    void report(Time now, const Failure& failure);  // or its end
+    [[nodiscard]] const Failure& last(Trouble what) const { return failures_[static_cast<std::size_t>(what)]; }
+    void on_added(Time now, const AddressResult& result);
+    void update_refused(Time now, const AddressResult& result);
+    void retry(Time now);
+    [[nodiscard]] std::optional<PlacedAddress> find_displaced(const std::string& interface) const;
+    void restore_primary();
     void drop_device();
     [[nodiscard]] bool has(const PlacedAddress& address) const;
     void post(AddressJob::Kind kind, std::shared_ptr<AddressSet> old_set = nullptr);
@@ -233,11 +241,12 @@ private:
     bool missed_ = false;  // an entry was removed during an addition, so add all again
     Time strays_at_{};     // when a backup next checks whether it has a virtual address
     std::optional<Time> restore_at_;
-    Retry restoring_again_;                   // back-off for failed additions
-    std::array<int, 3> reported_failures_{};  // the errors of the last addition: device, address, route
+    Retry restoring_again_;  // back-off for failed additions
+    std::array<Failure, kTroubles> failures_{};
+    Refused refused_ = Refused::none;
+    std::optional<PlacedAddress> displaced_;  // as restore_primary() has last found it
     std::optional<Time> join_at_;
     Retry joining_again_;
-    int join_error_ = 0;
     Pacer restoring_{10, 10};
     std::uint32_t ups_ = 0;  // how often the interface came up
     Verdict verdict_;        // from its own trackers and the trackers of its group
@@ -255,7 +264,6 @@ private:
     Time announces_after_{};  // the queue of the interface was full
     Waiting waiting_ = Waiting::none;
     bool announced_waiting_ = false;
-    int send_error_ = 0, heartbeat_error_ = 0;
     bool list_differs_ = false;
     std::uint64_t list_mismatches_ = 0;
     std::array<std::optional<Time>, kDiscards> reported_{};

@@ -24,6 +24,9 @@
 //   - If an address or a route names another interface and that is missing, down or without carrier, the router goes on
 //     with the others. Its priority and those of its sync group are low meanwhile (with_handicap()), so that a director
 //     with all interfaces takes over.
+//   - If the kernel refuses addresses or the device for the virtual MAC, the router and its sync group give way
+//     (with_refused()). They come back when a probe shows that the kernel accepts them. The next process tries anew.
+//   - The removal of a virtual address takes no other address along, and an address of the host is the primary one.
 //   - A master adds its routes and rules after its addresses, and removes them before its addresses.
 //   - If another program removes an address, route or rule of a master, it is added again at once, at most ten times a
 //     second, and reported.

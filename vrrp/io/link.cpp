@@ -45,6 +45,10 @@ bool is_ours(nlattr* const* attrs) {
 
 }  // namespace
 
+bool share_subnet(const Prefix& a, const Prefix& b) {
+    return a.address.is_v4() && a.length == b.length && contains(a, b.address);
+}
+
 Result<void> LinkTable::open() {
     const auto opened = netlink_.open({.groups = {RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR},
                                        .buffer = 64 * 1024,

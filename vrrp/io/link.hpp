@@ -34,7 +34,11 @@ struct Link {
 struct PlacedAddress {
     int index = 0;
     Prefix prefix;
+    friend bool operator==(const PlacedAddress&, const PlacedAddress&) = default;
 };
+
+// Whether the kernel makes one of the two IPv4 addresses a secondary of the other.
+[[nodiscard]] bool share_subnet(const Prefix& a, const Prefix& b);
 
 class LinkTable {
 public:

@@ -37,7 +37,7 @@ void Instance::renew_heartbeat(Time now, const Advert& advert) {
     const auto mac = std::span(mac_).first(router_.virtual_mac ? mac_.size() : 0);
     if (error == 0) error = heartbeat->renew(heartbeat_key(), {packets.data(), size}, mac, advert.interval);
     if (error != 0) end_heartbeat();  // the module must not keep repeating an older advert
-    if (std::exchange(heartbeat_error_, error) == 0 && error != 0) trouble(now, Trouble::heartbeat, error);
+    report(now, {Trouble::heartbeat, error});
 }
 
 void Instance::end_heartbeat() {

@@ -66,6 +66,7 @@ bool can_get_handicap(const model::VirtualRouter& router) {
     const auto is_handicap = [&](const model::Track& track) {
         return track.weight < 0 && track.weight <= handicap(router.priority);
     };
+    if (router.addresses.size() + router.excluded.size() > 1) return true;  // the kernel can refuse some of them
     return std::ranges::any_of(router.addresses, is_elsewhere) || std::ranges::any_of(router.excluded, is_elsewhere) ||
            std::ranges::any_of(router.routes, is_elsewhere) || std::ranges::any_of(router.track, is_handicap);
 }
@@ -81,7 +82,6 @@ Result<std::vector<Router>> routers_of(const model::Config& config) {
     for (const auto& group : config.sync_groups)
         for (const auto& router : group.routers)
             groups[router] = group.name;
-    std::set<std::string> groups_with_handicaps;
     std::vector<Router> out;
     out.reserve(config.routers.size());
     for (const auto& router : config.routers) {
@@ -90,12 +90,9 @@ Result<std::vector<Router>> routers_of(const model::Config& config) {
             group = found->second;
         else if (router.families == model::Families::together && has_both_families(router))
             group = "router/" + router.name;
-        const bool expects_handicaps = can_get_handicap(router);
-        if (expects_handicaps && !group.empty()) groups_with_handicaps.insert(group);
+        const bool expects_handicaps = !group.empty() || can_get_handicap(router);
         out.push_back({router, std::move(group), expects_handicaps});
     }
-    for (auto& router : out)
-        if (groups_with_handicaps.contains(router.group)) router.expects_handicaps = true;
     return out;
 }
 

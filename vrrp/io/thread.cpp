@@ -352,12 +352,17 @@ void VrrpThread::on_routes() {
 void VrrpThread::on_results() {
     addresses_.clear_wakeup();
     AddressResult result;
+    bool other_verdict = false;
     while (addresses_.next(result)) {
         const auto found = instances_.find({result.router, result.family});
         if (found == instances_.end()) continue;
-        found->second->on_result(now_, result);
-        after(*found->second);
+        auto& instance = *found->second;
+        const auto before = instance.unavailable();
+        instance.on_result(now_, result);
+        other_verdict = other_verdict || instance.unavailable() != before;
+        after(instance);
     }
+    if (other_verdict && !quit_) retrack(now_);
 }
 
 // ---- commands ---------------------------------------------------------------------------------------------
@@ -495,7 +500,7 @@ void VrrpThread::apply_one(std::uint32_t id, Family family, const Router& router
     add_timer(*instance);
     resolve(*instance);
     find_former(*instance);
-    const auto first = add_handicap(*instance, verdict(*instance), instance->missing_device() != nullptr);
+    const auto first = add_handicap(*instance, verdict(*instance), instance->unavailable());
     instance->prepare(now, first, options_.is_interim && instance->former ? instance->former->held : held, yields);
     instance->update(now, links_.find(router.interface));
     after(*instance);

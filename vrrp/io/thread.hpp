@@ -117,7 +117,7 @@ private:
     [[nodiscard]] std::optional<Time> next_tracker() const;
     void run_trackers();
     [[nodiscard]] Verdict verdict(Instance& instance);
-    [[nodiscard]] Verdict add_handicap(const Instance& instance, const Verdict& verdict, bool lacks_device) const;
+    [[nodiscard]] Verdict add_handicap(const Instance& instance, const Verdict& verdict, Refused refused) const;
     void update_devices(Time now, Instance& instance);
     void retrack(Time now);
     void steer(Time now, std::uint32_t router, const Input& input);

@@ -139,10 +139,10 @@ Verdict VrrpThread::verdict(Instance& instance) {
 }
 
 // Handicaps are not part of Instance::own_verdict, because the next process must not inherit them.
-Verdict VrrpThread::add_handicap(const Instance& instance, const Verdict& verdict, bool lacks_device) const {
+Verdict VrrpThread::add_handicap(const Instance& instance, const Verdict& verdict, Refused refused) const {
     const auto priority = instance.router().priority;
-    const bool is_handicapped = lacks_device || (is_unable_ && priority.value() != kOwner);
-    return is_handicapped ? with_handicap(verdict, priority) : verdict;
+    if (refused != Refused::none) return with_refused(verdict, priority, refused);
+    return is_unable_ && priority.value() != kOwner ? with_handicap(verdict, priority) : verdict;
 }
 
 void VrrpThread::update_devices(Time now, Instance& instance) {
@@ -164,7 +164,7 @@ void VrrpThread::retrack(Time now) {
         update_devices(now, *instance);
         instance->next_verdict = verdict(*instance);
         if (!groups_.contains(instance->router().group))
-            instance->next_verdict = add_handicap(*instance, instance->next_verdict, instance->lacked_device);
+            instance->next_verdict = add_handicap(*instance, instance->next_verdict, instance->unavailable());
     }
     for (auto& [name, group] : groups_) {
         std::int32_t sum = 0, of_router = 0;
@@ -176,9 +176,11 @@ void VrrpThread::retrack(Time now) {
             of_router = is_same ? std::min(of_router, adjust) : adjust;
             sum += of_router - before;
         }
-        const bool lacks_device = std::ranges::any_of(group, &Instance::lacked_device);
+        auto refused = group.front()->unavailable();
+        for (const auto* member : group)
+            refused = combine(refused, member->unavailable());
         for (auto* member : group)
-            member->next_verdict = add_handicap(*member, {sum, member->next_verdict.fault}, lacks_device);
+            member->next_verdict = add_handicap(*member, {sum, member->next_verdict.fault}, refused);
     }
     for (auto& [key, instance] : instances_) {
         instance->track(now, instance->next_verdict, links_.find(instance->router().interface));

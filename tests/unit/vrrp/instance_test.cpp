@@ -121,7 +121,7 @@ protected:
             writer.post(job);
         writer.stop();
         for (AddressResult result; writer.next(result);)
-            EXPECT_EQ(result.route_error, 0);
+            EXPECT_EQ(result.route_error + result.route_removal.error, 0);
     }
     FakeHost host;
     std::optional<Instance> instance;
@@ -248,6 +248,41 @@ TEST_F(InstanceTest, WhatCouldNotBeAddedIsTriedAgainLessAndLessOften) {
     for (const auto end = now + 100s; now < end;)
         go_on();
     EXPECT_EQ(host.jobs.size(), posted) << "all is there";
+}
+
+TEST_F(InstanceTest, ARouterWithoutItsAddressesOnlyProbesUntilTheKernelTakesThem) {
+    const auto spec = router({"10.0.0.1/24"});
+    const auto answer = [&](int error) {
+        instance->on_result(now, {.kind = host.jobs.back(), .complete = true, .error = error});
+        instance->track(now, with_refused({}, spec.priority, instance->unavailable()), &host.main);
+    };
+    become_master(spec);
+    answer(EACCES);
+    EXPECT_EQ(instance->status().waiting, Waiting::virtual_address);
+    ASSERT_EQ(host.jobs.back(), AddressJob::Kind::remove);
+    answer(0);
+    const auto adverts = host.frames.size();
+    for (const auto end = now + 1h; now < end; answer(EACCES)) {
+        ASSERT_NO_FATAL_FAILURE(go_on());
+        ASSERT_EQ(host.jobs.back(), AddressJob::Kind::probe);
+    }
+    EXPECT_EQ(host.frames.size(), adverts);
+    EXPECT_EQ(host.troubles(Trouble::address_add), 1U);
+    answer(0);
+    EXPECT_TRUE(instance->running());
+    EXPECT_TRUE(instance->status().failures.empty());
+}
+
+TEST_F(InstanceTest, AFailedRemovalIsShownAndTriedAgain) {
+    become_master(router({"10.0.0.1/24"}));
+    instance->stop(now, Reason::fault);
+    instance->on_result(now, {.kind = AddressJob::Kind::remove, .removal = {Trouble::address_remove, ENOMEM}});
+    EXPECT_EQ(instance->status().failures.size(), 1U);
+    host.jobs.clear();
+    go_on();
+    EXPECT_EQ(host.jobs, std::vector{AddressJob::Kind::remove});
+    instance->on_result(now, {.kind = AddressJob::Kind::remove});
+    EXPECT_TRUE(instance->status().failures.empty());
 }
 
 TEST_F(InstanceTest, ASocketThatCouldNotBeHadIsTriedAgain) {
