@@ -22,6 +22,11 @@ bool is_our_module() {
     return read_file("/sys/module/ip_vs/version").value_or("").starts_with("lvsd");
 }
 
+std::string module_refusal() {
+    const auto note = read_file("/run/lvsd-ipvs.refused");
+    return !note || is_our_module() ? "" : "modprobe ip_vs: " + note->substr(0, note->find('\n'));
+}
+
 static codec::GenericFamily resolve_extension() {
     if (!is_our_module()) return {};
     codec::Bytes request;

@@ -15,6 +15,8 @@ namespace lvs::ipvs {
 [[nodiscard]] netlink::Socket open_plain_socket(int receive_queue = 1 << 20);
 // Our IPVS module is loaded, and not the kernel's own.
 [[nodiscard]] bool is_our_module();
+// Why the kernel has refused our module, as lvsd-ipvs(8) has noted it. Empty: it has not.
+[[nodiscard]] std::string module_refusal();
 // The number of the netlink family LVSD_IPVS; 0: our module is not loaded. This never loads it.
 [[nodiscard]] std::uint16_t find_extension();
 // Our module is loaded, and is new enough to know DestSettings::sources.

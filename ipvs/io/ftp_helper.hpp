@@ -32,6 +32,7 @@ public:
 
     // Call it after IPVS is loaded, and then periodically. It passes a lasting error to `report` only once.
     void reconcile(const std::vector<std::uint16_t>& ports, std::function<void(const std::string&)> report);
+    [[nodiscard]] const std::string& failure() const { return reported_; }  // empty: the last reconcile() worked
 
 private:
     [[nodiscard]] std::string read_trouble(const std::vector<std::uint16_t>& ports) const;

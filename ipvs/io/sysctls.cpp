@@ -14,6 +14,7 @@ namespace lvs::ipvs {
 
 std::vector<SysctlChange> Sysctls::reconcile(const DesiredSysctls& wanted) {
     std::vector<SysctlChange> out;
+    failure_.clear();
     reconcile("expire_nodest_conn", wanted.expire_nodest_conn, out);
     reconcile("expire_quiescent_template", wanted.expire_quiescent_template, out);
     if (wanted.conntrack) reconcile(kConntrack, true, out);
@@ -34,6 +35,7 @@ void Sysctls::reconcile(std::string_view name, bool wanted, std::vector<SysctlCh
     } else {
         kept.error = found.error().code;
     }
+    if (kept.error && name != kEarlyDemux) failure_ = describe(kept);
     const auto before = std::exchange(troubles_[name], kept.error);
     if (kept.was != kept.is && (!kept.error || kept.error != before)) out.push_back(std::move(kept));
 }

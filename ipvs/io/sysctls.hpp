@@ -23,6 +23,7 @@ public:
 
     // Reads the sysctls and writes any that differ from the configuration. A lasting error is reported once.
     [[nodiscard]] std::vector<SysctlChange> reconcile(const DesiredSysctls& wanted);
+    [[nodiscard]] const std::string& failure() const { return failure_; }  // empty: the last reconcile() worked
     // The kernel's own module sends a sync record for every packet of a persistent service unless sync_refresh_period
     // is set. If that sysctl is 0, this function sets it and returns the change.
     [[nodiscard]] std::optional<SysctlChange> set_sync_refresh_period();
@@ -44,6 +45,7 @@ private:
     [[nodiscard]] std::error_code write(std::string_view name, const std::string& value) const;
 
     std::string directory_;
+    std::string failure_;
     std::map<std::string_view, std::error_code> troubles_;  // the last errors
     SysctlValues found_;                                    // the values that the first reconcile() found
 };

@@ -81,6 +81,13 @@ Time AddressConflicts::deadline() const {
     return due;
 }
 
+std::string AddressConflicts::describe() const {
+    for (const auto& [router, conflict] : conflicts_)
+        if (conflict.has_replied && masters_.contains(router))
+            return "it answers ARP for " + to_string(conflict.address) + " of " + router;
+    return {};
+}
+
 void AddressConflicts::probe_batch(Time now, Effects& out) {
     auto next = last_probed_ ? addresses_.upper_bound(*last_probed_) : addresses_.begin();
     for (std::size_t i = 0; i < std::min(kProbesInBatch, addresses_.size()); ++i, ++next) {

@@ -37,7 +37,8 @@ public:
     [[nodiscard]] bool is_new_rival(Time now, const vrrp::Claim& claim) const;
     bool on_claim(Time now, const vrrp::Claim& claim);  // false: it was ignored, and deadline() is unchanged
     [[nodiscard]] Effects step(Time now);
-    [[nodiscard]] Time deadline() const;  // when step() is due
+    [[nodiscard]] Time deadline() const;         // when step() is due
+    [[nodiscard]] std::string describe() const;  // an address for which another host answers now, or empty
 
 private:
     struct Address {

@@ -7,6 +7,7 @@
 #include <array>
 #include <map>
 #include <set>
+#include <utility>
 
 namespace lvs::state {
 namespace {
@@ -40,6 +41,51 @@ constexpr AlertKind kHostName{"host-name", false, "host names cannot be looked u
 constexpr AlertKind kNoAnswers{"no-answers", true, "services get no answers through this director", "lvsctl servers"};
 constexpr AlertKind kNoPort{"no-port", true, "servers have had no source port left", "lvsctl servers"};
 constexpr AlertKind kCertificate{"certificate", false, "certificates expire soon", "lvsctl status --all"};
+
+constexpr AlertKind kRouterFailed{"router-failed", true}, kConflict{"address-conflict", true},
+    kAnnounce{"announce", true}, kModule{"module", false}, kDriver{"driver", false};
+
+struct DriverAlert {
+    const AlertKind& kind;
+    std::string_view what, command;
+};
+
+DriverAlert alert_for(DriverFailure::Job job) {
+    using Job = DriverFailure::Job;
+    switch (job) {
+        case Job::router:
+            return {kRouterFailed, "the kernel refuses an address, a route or the adverts of a virtual router",
+                    "journalctl -u lvsd LVSD_EVENT=vrrp-trouble  # remove the cause; lvsd tries again by itself"};
+        case Job::sole_address:
+            return {kConflict, "another host also has a virtual address, and takes some of its clients",
+                    "journalctl -u lvsd LVSD_EVENT=address-conflict  # has its MAC address; remove the address there"};
+        case Job::tracker:
+            return {kDriver, "the script of a tracker cannot run, so the tracker keeps its last result",
+                    "systemctl status lvsd  # are tasks, memory or files at their limit?"};
+        case Job::announce:
+            return {kAnnounce, "lvsd cannot control the routes that announce its addresses",
+                    "journalctl -u lvsd LVSD_EVENT=announce-failed"};
+        case Job::module:
+            return {kModule, "lvsd's IPVS module does not load, so the kernel's own is used",
+                    "mokutil --import /var/lib/dkms/mok.pub  # enrols the key for Secure Boot at the next boot; or "
+                    "stay with: lvsd-ipvs use stock"};
+        case Job::sysctl:
+            return {kDriver, "a sysctl of IPVS is not as the configuration needs it", "sysctl net.ipv4.vs"};
+        case Job::ftp:
+            return {kDriver, "the data connections of an FTP service fail",
+                    "modprobe ip_vs_ftp; cat /proc/net/ip_vs_app"};
+        case Job::reset:
+            return {kDriver, "some idle clients of a removed server got no reset",
+                    "systemctl reload lvsd  # ends this alert"};
+        case Job::warden:
+            return {kDriver, "no warden would stand in for lvsd after a restart or a crash",
+                    "journalctl -u lvsd -p warning -n 20"};
+        case Job::notify:
+            return {kDriver, "the last run of a notify program failed",
+                    "journalctl -u lvsd LVSD_EVENT=notify-failed  # correct it, then: systemctl reload lvsd"};
+    }
+    std::unreachable();
+}
 
 // A shell command that repeats the failed check.
 std::string command_to_try(const Server& server) {
@@ -86,6 +132,7 @@ public:
         if (!troubles.unchecked.empty())
             add(kChecker, {}, "a health check cannot run, so its servers keep their last known health",
                 troubles.unchecked, "lvsctl checks; lvsd --check");
+        check_drivers(troubles.failures);
         check_drift(troubles);
         check_config(snapshot_.daemon.config);
         for (const auto& router : snapshot_.routers)
@@ -254,6 +301,18 @@ private:
         if (daemon.vrrp.wakeups != 0 && !daemon.vrrp.realtime)
             add(kRealTime, {}, "VRRP runs without real-time priority, so a busy machine can lose its addresses",
                 "the thread has the normal scheduling class", "systemctl restart lvsd  # its unit allows real time");
+    }
+
+    // One alert for each job.
+    void check_drivers(const DriverFailures& failures) {
+        std::set<DriverFailure::Job> seen;
+        for (const auto& [job, evidence] : failures) {
+            if (!seen.insert(job).second) continue;
+            const auto more = std::ranges::count(failures, job, &DriverFailure::job) - 1;
+            const auto alert = alert_for(job);
+            add(alert.kind, {}, alert.what, more == 0 ? evidence : fmt::format("{}; and {} more", evidence, more),
+                alert.command);
+        }
     }
 
     void check_drift(const Troubles& troubles) {
@@ -440,8 +499,9 @@ std::string membership_text(std::string_view membership, std::string_view announ
 
 bool is_local(const Alert& alert) {
     for (const auto* kind :
-         {&kFull, &kChecker, &kRealTime, &kInvalid, &kNotLoaded, &kRefused, &kUnheld, &kListen, &kSync,
-          &kOwnCertificate, &kProxy, &kDrift, &kStateFile, &kMetrics, &kNoAnswers, &kNoPort, &kBehind})
+         {&kFull,   &kChecker,        &kRealTime, &kInvalid,  &kNotLoaded, &kRefused, &kUnheld,    &kListen,
+          &kSync,   &kOwnCertificate, &kProxy,    &kDrift,    &kStateFile, &kMetrics, &kNoAnswers, &kNoPort,
+          &kBehind, &kRouterFailed,   &kConflict, &kAnnounce, &kModule,    &kDriver})
         if (alert.kind == kind->word) return true;
     return false;
 }

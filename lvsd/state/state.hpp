@@ -518,6 +518,26 @@ struct Overview : Snapshot {                              // `services` has the 
 };
 [[nodiscard]] Overview overview_of(const Snapshot& snapshot, const Selection& selection);
 
+// A job of a driver that fails now. Each job has a row in alerts.cpp, which makes the alert.
+struct DriverFailure {
+    enum class Job : std::uint8_t {
+        router,
+        sole_address,
+        tracker,
+        announce,
+        module,
+        sysctl,
+        ftp,
+        reset,
+        warden,
+        notify
+    };
+    Job job = Job::router;
+    std::string evidence;
+    friend bool operator==(const DriverFailure&, const DriverFailure&) = default;
+};
+using DriverFailures = std::vector<DriverFailure>;
+
 // Persistent errors that appear in the state only as alerts. An empty string means no error.
 struct Troubles {
     std::string listen;         // lvsd cannot listen on the address of a service with routes
@@ -541,6 +561,7 @@ struct Troubles {
     std::string acme{};                         // lvsd cannot get or renew a certificate
     std::vector<std::string> host_names{};      // their lookups fail
     std::vector<std::string> name_conflicts{};  // routes want other weights or tiers for an address of a name
+    DriverFailures failures{};
 };
 // Computes `totals` and `alerts` of the daemon.
 void sum_up(Snapshot& snapshot, const Troubles& troubles = {});

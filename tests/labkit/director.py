@@ -107,6 +107,10 @@ class Director:
         return {server["address"]: server["state"] for each in self.status().get("services", [])
                 if each["name"] == service for server in each["servers"]}
 
+    def evidence(self, kind: str) -> str:
+        """The evidence of all alerts of that kind."""
+        return "\n".join(each["evidence"] for each in self.status().get("daemon", {}).get("concerns", []) if each["kind"] == kind)
+
     def wait_routers(self, state: str, timeout: float = 20) -> None:
         wait_for(lambda: set(self.routers().values()) == {state}, timeout, f"all routers of {self.node.name} are {state}")
 

@@ -290,7 +290,23 @@ void MainLoop::refresh() {
     publisher_.show();
 }
 
+// A driver remembers a failure until its job works again, and gives an empty text otherwise.
+state::DriverFailures MainLoop::driver_failures() const {
+    using Job = state::DriverFailure::Job;
+    state::DriverFailures out{
+        {Job::sole_address, conflicts_.failure()}, {Job::tracker, routers_.script_failure()},
+        {Job::announce, exports_.trouble()},       {Job::announce, warden_.claim_failure()},
+        {Job::module, ipvs::module_refusal()},     {Job::sysctl, kernel_->sysctl_failure()},
+        {Job::ftp, kernel_->helper_failure()},     {Job::reset, sessions_.failure()},
+        {Job::warden, warden_.failure()},          {Job::warden, desired().gives_handoff() ? handoff_failure_ : ""},
+        {Job::notify, notifier_.failure()},
+    };
+    std::erase_if(out, [](const state::DriverFailure& each) { return each.evidence.empty(); });
+    return out;
+}
+
 StatusPublisher::Snapshot MainLoop::publish() {
+    readings_.troubles.failures = driver_failures();
     readings_.wall_offset_ns = steady_offset(readings_.wall_offset_ns, wall_offset_ns());
     auto readings = readings_;
     readings.taken = wall_now();

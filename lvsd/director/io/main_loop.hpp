@@ -71,6 +71,7 @@ private:
     [[nodiscard]] Observed observe();
     void emit(events::Event event, Time when);  // every event passes through here
     void refresh();                             // a caller asks: publish the status now
+    [[nodiscard]] state::DriverFailures driver_failures() const;
     [[nodiscard]] StatusPublisher::Snapshot publish();
 
     // reconcile.cpp
@@ -109,6 +110,7 @@ private:
     bool is_warden_due_ = true;  // its descriptors are out of date
     bool is_stopped_ = false;
     std::string handoff_text_;
+    std::string handoff_failure_;  // why the warden has no handoff
     asio::steady_timer timer_;
     asio::signal_set signals_;
     std::map<RequestId, dbus::Reply> callers_;

@@ -70,6 +70,7 @@ void MainLoop::reconcile_config() {
     readings_.troubles.metrics = listening ? "" : to_string(listening.error());
     if (!listening) emitter()(events::daemon_event(ev::metrics_failed, Level::error, readings_.troubles.metrics));
     notifier_.configure(config);
+    sessions_.forget_failure();
     unheld_.configure(config);
     conflicts_.configure(config);
     peer_channel_.configure(*desired().written, files, desired().cluster.value);
@@ -108,10 +109,10 @@ void MainLoop::reconcile_handoff() {
     if (handoff_text_.empty()) handoff_text_ = state_file_.print(*wanted.handoff);
     auto descriptors = former_.make_handoff(*wanted.config, proxy_.listeners(), handoff_text_);
     if (descriptors && !proxy_.listeners().empty() && proxy_.memory()) descriptors->push_back(copy_of(proxy_.memory()));
+    handoff_failure_ = descriptors ? "" : "cannot " + to_string(descriptors.error());
     if (!descriptors)
-        emitter()(events::daemon_event(
-            ev::start, Level::warning,
-            "cannot " + to_string(descriptors.error()) + ", so a restart of lvsd will move the addresses"));
+        emitter()(events::daemon_event(ev::start, Level::warning,
+                                       handoff_failure_ + ", so a restart of lvsd will move the addresses"));
     warden_.set_handoff(std::move(descriptors).value_or(warden::Descriptors{}));
 }
 
@@ -232,7 +233,8 @@ void MainLoop::read_host(const ReadHost& effect) {
     auto& troubles = readings_.troubles;
     const bool has_other_proxy = is_other(troubles.proxy, proxy_.trouble()) || proxy_.obstacle() != obstacle;
     const bool has_other_drift = is_other(troubles.drift, kernel_->repeated_drift());
-    if (unheld_.poll(is_local_address) || has_other_proxy || has_other_drift) on_change();
+    const bool has_other_failures = is_other(troubles.failures, driver_failures());
+    if (unheld_.poll(is_local_address) || has_other_proxy || has_other_drift || has_other_failures) on_change();
 }
 
 }  // namespace lvs::director

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include <cerrno>
 #include <cstdlib>
 #include <map>
 
@@ -41,8 +42,9 @@ state::NamedCounters discards(const std::array<std::uint64_t, vrrp::kDiscards>& 
     return out;
 }
 
-// Empty if all interfaces of the router's addresses and routes work.
+// Empty if all interfaces of the router's addresses and routes work, and take the addresses.
 std::string device_fault(const vrrp::RouterStatus& status) {
+    if (status.refused != vrrp::Refused::none) return "lvsd cannot add a virtual address";
     if (status.missing_device.empty()) return {};
     return status.missing_device_exists ? fmt::format("interface {} is down or has no carrier", status.missing_device)
                                         : "there is no interface " + status.missing_device;
@@ -53,7 +55,7 @@ std::string device_fault(const vrrp::RouterStatus& status) {
 std::string reason(const vrrp::RouterStatus& status) {
     if (status.waiting == vrrp::Waiting::none) {
         const auto why = status.since == Time{} ? std::string_view() : vrrp::to_string(status.reason);
-        if (status.missing_device.empty()) return std::string(why);
+        if (device_fault(status).empty()) return std::string(why);
         return fmt::format("{}; {}", why, device_fault(status));
     }
     std::string out(vrrp::to_string(status.waiting));
@@ -82,7 +84,7 @@ std::string explanation(const model::VirtualRouter& router, const vrrp::RouterSt
             if (reason != "not-running" && reason != "carp")
                 why += fmt::format("; adverts were discarded ({})", reason);
     if (status.held && status.reason != vrrp::Reason::held) why += "; an operator holds it";
-    return status.missing_device.empty() ? why : why + "; " + device_fault(status);
+    return device_fault(status).empty() ? why : why + "; " + device_fault(status);
 }
 
 using Faults = std::map<std::string, std::string>;
@@ -102,6 +104,16 @@ void add_details(state::RouterInstance& out, const vrrp::RouterStatus& status, c
     out.stalls = status.counters.stalls;
     out.contests = status.counters.contests;
     out.ignored = discards(status.counters.discarded);
+}
+
+// A missing interface has an alert of its own.
+state::Troubles with_failures_of(const vrrp::Snapshot& known, state::Troubles troubles) {
+    for (const auto& router : known.routers)
+        for (const auto& failure : router.failures)
+            if (failure.error != ENODEV)
+                troubles.failures.push_back(
+                    {state::DriverFailure::Job::router, fmt::format("{}: {}", router.name, vrrp::describe(failure))});
+    return troubles;
 }
 
 state::VrrpStatus vrrp_status(const vrrp::Snapshot& known) {
@@ -373,7 +385,7 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
     if (readings.vrrp) out.daemon.vrrp = vrrp_status(vrrp);
     out.routers = routers(engine.config(), vrrp, readings.faults, {readings.wall_offset_ns});
     for (const auto& router : vrrp.routers)
-        if (out.daemon.unable.empty() && !router.missing_device.empty())
+        if (out.daemon.unable.empty() && !device_fault(router).empty())
             out.daemon.unable = fmt::format("virtual router {}: {}", router.name, device_fault(router));
     const Outliers no_outliers;
     const ServiceBuilder build(engine, readings);
@@ -401,7 +413,7 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
     }
     out.daemon.absent_overrides = absent_overrides(engine);
     out.certificates = readings.certificates;
-    state::sum_up(out, readings.troubles);
+    state::sum_up(out, with_failures_of(vrrp, readings.troubles));
     return out;
 }
 

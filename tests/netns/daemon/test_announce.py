@@ -146,6 +146,7 @@ def test_the_table_has_only_routes_of_ours_changed(cluster):
     node.run(["ip", "route", "add", "blackhole", VIP, "table", "112", "metric", "100"])
     director.accept(ANNOUNCE + WEB)
     wait_for(lambda: "announce-failed" in director.log(), 10, "a route of somebody else is in the way")
+    wait_for(lambda: director.evidence("announce"), 10, "the alert")
     assert signals(node)[VIP] == (100, BOOT)
     assert level(director).startswith("not announced: add the route") and level(director).endswith("File exists")
     assert director.stop() == 0

@@ -88,6 +88,19 @@ TEST_F(SettingsTest, WhatIsMissingIsToldOnceAndDoesNotHinderTheOther) {
     EXPECT_THAT(reconcile(), HasSubstr("cannot be read")) << "it worked in between";
 }
 
+TEST_F(SettingsTest, AFailureLastsUntilTheSettingIsRight) {
+    Sysctls own(fs::path(path(kNodest)).parent_path());
+    fs::remove(path(kNodest));
+    put(kQuiescent, "1\n");
+    for (int round = 0; round < 2; ++round) {
+        (void)own.reconcile({});
+        EXPECT_THAT(own.failure(), HasSubstr("expire_nodest_conn cannot be read"));
+    }
+    put(kNodest, "0\n");
+    (void)own.reconcile({});
+    EXPECT_EQ(own.failure(), "");
+}
+
 TEST_F(SettingsTest, WhatCannotBeWrittenIsToldOnceForEachReason) {
     put(kQuiescent, "1\n");
     protect(kNodest);

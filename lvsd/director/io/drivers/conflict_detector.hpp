@@ -23,6 +23,7 @@ public:
     void configure(const model::Config& config) { conflicts_.configure(config); }
     void set_masters(const std::set<std::string>& routers);  // the IPv4 masters
     void stop();
+    [[nodiscard]] std::string failure() const { return conflicts_.describe(); }
 
 private:
     void listen();

@@ -10,6 +10,7 @@ namespace lvs::director {
 
 void ExportDriver::reconcile(const announce::Exports& desired, Duration interval) {
     if (desired_.table != 0 && desired_.table != desired.table) write({.table = desired_.table});
+    if (desired.table == 0) trouble_.clear();
     desired_ = desired;
     interval_ = interval;
     repair();

@@ -56,6 +56,12 @@ public:
                : !source_nat_.error().empty() ? source_nat_.error()
                                               : client_filter_.error();
     }
+    [[nodiscard]] std::string sysctl_failure() const {
+        return desired_.kernel.value.is_used ? settings_.failure() : "";
+    }
+    [[nodiscard]] std::string helper_failure() const {
+        return desired_.kernel.value.helper_ports ? helper_.failure() : "";
+    }
     [[nodiscard]] ipvs::Sysctls& sysctls() { return settings_; }
     [[nodiscard]] ipvs::Kernel& kernel() { return kernel_; }
     [[nodiscard]] ipvs::Reconciler& reconciler() { return reconciler_; }

@@ -126,6 +126,7 @@ Notifier::Notifier(asio::io_context& loop, std::string runner_path, metrics::Sta
 
 void Notifier::configure(const model::Config& config) {
     plan_ = NotifyPlan(config, or_nobody(config.notify.user));
+    failures_.clear();
 }
 
 void Notifier::on_event(const Event& event) {
@@ -139,9 +140,15 @@ void Notifier::run(const Event& event, runner::Command command) {
         runner_ = std::make_unique<runner::Runner>(
             loop_, runner::Runner::Options{.program = runner_path_, .max_waiting = max_waiting_});
     ++under_way_;
-    const auto program = command.argv.front();
-    runner_->run(notify_key(event), std::move(command),
-                 [this, sequence = event.sequence, program](const CommandEnd& end) { on_end(sequence, program, end); });
+    const std::pair key(command.argv, event.name());
+    runner_->run(notify_key(event), std::move(command), [this, sequence = event.sequence, key](const CommandEnd& end) {
+        const auto& program = key.first.front();
+        if (end.is_success())
+            failures_.erase(key);
+        else
+            failures_[key] = fmt::format("the program for the event {} {}", key.second, to_string(end));
+        on_end(sequence, program, end);
+    });
     stats_.waiting = runner_->waiting();
 }
 

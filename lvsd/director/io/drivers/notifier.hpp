@@ -65,6 +65,8 @@ public:
     void configure(const model::Config& config);  // queued commands keep their old settings
     void on_event(const events::Event& event);
     [[nodiscard]] bool is_idle() const { return under_way_ == 0; }
+    // A program whose last run for a kind of event failed or was left out; or empty. configure() forgets them.
+    [[nodiscard]] std::string failure() const { return failures_.empty() ? "" : failures_.begin()->second; }
     // Calls `done` from the loop when no program runs or waits.
     void when_idle(std::function<void()> done);
     void stop();  // kills running programs and drops queued ones
@@ -80,8 +82,9 @@ private:
     metrics::Stats::Notify& stats_;
     Emit emit_;
     NotifyPlan plan_;
-    std::unique_ptr<runner::Runner> runner_;  // made when first needed
-    std::size_t under_way_ = 0;               // given to the runner, not ended
+    std::map<std::pair<std::vector<std::string>, std::string_view>, std::string> failures_;  // by command and event
+    std::unique_ptr<runner::Runner> runner_;                                                 // made when first needed
+    std::size_t under_way_ = 0;  // given to the runner, not ended
     std::uint64_t lost_since_report_ = 0;
     asio::steady_timer idle_timer_{loop_};
 };

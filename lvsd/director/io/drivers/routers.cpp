@@ -46,6 +46,7 @@ Result<void> Routers::reconcile(const DesiredRouters& desired, const Results& re
     if (auto applied = vrrp_->apply(config, desired.held, {{kBalancing, results.at(kBalancing).good}}); !applied)
         return applied;
     members_.clear();  // a new router has none
+    script_failures_.clear();
     script_user_ = config.global.checker_user;
     if (!trackers_) make_trackers();
     set_results(desired, results);
@@ -111,8 +112,12 @@ void Routers::run_script(const model::Tracker& tracker, TrackerSources::Done don
     const auto& user = tracker.user.empty() ? script_user_ : tracker.user;
     runner::Command command{.argv = tracker.script, .user = or_nobody(user), .timeout = tracker.timeout};
     runner_->run("tracker/" + tracker.name, std::move(command),
-                 [done = std::move(done)](const runner::CommandEnd& end) {
-                     if (end.is_own_fault()) return done(std::nullopt);
+                 [this, name = tracker.name, done = std::move(done)](const runner::CommandEnd& end) {
+                     if (end.is_own_fault()) {
+                         script_failures_[name] = "the script of " + name + " " + to_string(end);
+                         return done(std::nullopt);
+                     }
+                     script_failures_.erase(name);
                      done(model::TrackerResult{.good = end.is_success(),
                                                .why = end.is_success() ? "" : "the script " + to_string(end),
                                                .output = end.output + end.errors,

@@ -42,6 +42,10 @@ public:
     void set_members(const std::vector<model::AdvertMember>& members);  // call it again after reconcile()
     // The last result of each file, process and script.
     [[nodiscard]] Results results() const { return trackers_ ? trackers_->results() : Results(); }
+    // A script whose last run gave no result, or empty.
+    [[nodiscard]] std::string script_failure() const {
+        return script_failures_.empty() ? "" : script_failures_.begin()->second;
+    }
     // The peer takes over now. Events of the stop are reported before this returns.
     void stop();
     void detach();  // before stop(): the addresses stay for the next process
@@ -63,8 +67,9 @@ private:
     std::optional<TrackerSources> trackers_;
     std::unique_ptr<runner::Runner> runner_;  // made for the first script of a tracker
     std::string script_user_;
-    std::vector<model::AdvertMember> members_;  // as the VRRP service has got them
-    std::map<std::string, bool> reported_;      // by tracker: good
+    std::map<std::string, std::string> script_failures_;  // by tracker
+    std::vector<model::AdvertMember> members_;            // as the VRRP service has got them
+    std::map<std::string, bool> reported_;                // by tracker: good
 };
 
 }  // namespace lvs::director

@@ -88,6 +88,7 @@ void SessionResetter::list(ipvs::Departures departures, bool has_source_nat) {
     reader_.run(
         [departures = std::move(departures), has_source_nat] { return find_sessions(departures, has_source_nat); },
         [this](FoundSessions found) {
+            forget_failure();
             if (!found.is_complete) warn("the kernel has too many connections to list them in time");
             for (const auto& [family, ports] : found.ports)
                 open(family, ports);
@@ -102,6 +103,7 @@ void SessionResetter::reset() {
 }
 
 void SessionResetter::warn(const std::string& why) {
+    failure_ = why;
     emit_(events::daemon_event(ev::ipvs_failed, Level::warning,
                                "some idle clients of a removed server get no reset: " + why));
 }

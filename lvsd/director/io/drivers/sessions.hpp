@@ -24,6 +24,8 @@ public:
     // Answers with SessionsListed, also after an error. `has_source_nat`: nftables does the full NAT.
     void list(ipvs::Departures departures, bool has_source_nat);
     void reset();
+    [[nodiscard]] const std::string& failure() const { return failure_; }  // empty: the last list() worked
+    void forget_failure() { failure_.clear(); }
 
 private:
     struct Sockets;
@@ -41,6 +43,7 @@ private:
     BlockingWorker reader_;
     asio::steady_timer timer_;
     ipvs::Resets resets_;
+    std::string failure_;
     std::map<Family, std::shared_ptr<Sockets>> sockets_;
 };
 

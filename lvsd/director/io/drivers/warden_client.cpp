@@ -17,6 +17,8 @@ void Warden::reconcile(const std::optional<warden::WardenConfig>& config) {
     if (std::exchange(config_, config) == config) return;
     timer_.cancel();
     claim_.reset();
+    failure_.clear();
+    claim_failure_.clear();
     if (process_ && process_->is_ready()) replaced_ = std::move(process_);
     process_.reset();
     if (!config_) return replaced_.reset();
@@ -31,9 +33,11 @@ void Warden::start() {
         return Result<void>{};
     };
     const auto on_lost = [this](const std::string& reason) {
+        failure_ = reason;
         callbacks_.emit(events::daemon_event(ev::worker_lost, Level::warning, reason + ", starting another one"));
     };
     const auto on_ready = [this] {
+        failure_.clear();
         forward_handoff();
         replaced_.reset();
         callbacks_.on_ready();
@@ -69,8 +73,8 @@ void Warden::claim() {
     if (::bind(claim_.get(), name.get(), name.size) == 0 && ::listen(claim_.get(), SOMAXCONN) == 0) return;
     const Error error{{errno, std::generic_category()},
                       fmt::format("take over routing table {} from the last lvsd", config_->table)};
-    callbacks_.emit(
-        events::daemon_event(ev::announce_failed, Level::error, to_string(error) + "; does another lvsd run?"));
+    claim_failure_ = to_string(error) + "; does another lvsd run?";
+    callbacks_.emit(events::daemon_event(ev::announce_failed, Level::error, claim_failure_));
 }
 
 void Warden::renew() {

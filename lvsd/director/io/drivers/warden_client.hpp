@@ -34,6 +34,9 @@ public:
     void set_handoff(warden::Descriptors handoff);
     [[nodiscard]] bool is_starting() const { return process_ && !process_->is_ready(); }
     [[nodiscard]] bool has_handoff() const { return !handoff_.empty() && process_ && !is_starting(); }
+    // Why the process does not run, and why it cannot guard the announced routes. Empty: no failure.
+    [[nodiscard]] const std::string& failure() const { return failure_; }
+    [[nodiscard]] const std::string& claim_failure() const { return claim_failure_; }
 
 private:
     void start();
@@ -48,6 +51,7 @@ private:
     std::unique_ptr<Supervisor> replaced_;  // guards until `process_` is ready
     asio::steady_timer timer_;
     Fd claim_;
+    std::string failure_, claim_failure_;
     warden::Descriptors handoff_;
 };
 
