@@ -48,7 +48,13 @@ clean:
 	+$(MAKE) -C $(KDIR) M=$(OUT) clean
 	+$(MAKE) -C $(KDIR) M=$(OUT)/compat/probes clean
 
-install: all
+# Our module hides the kernel's own.  These files load that one if the kernel refuses ours.
+install-fallback:
+	install -D ../lvsd-ipvs $(INSTALL_MOD_PATH)/usr/sbin/lvsd-ipvs
+	install -d $(INSTALL_MOD_PATH)/lib/modprobe.d
+	../lvsd-ipvs modprobe-rules >$(INSTALL_MOD_PATH)/lib/modprobe.d/zz-lvsd-ipvs.conf
+
+install: all install-fallback
 	+$(MAKE) -C $(KDIR) M=$(OUT) INSTALL_MOD_DIR=updates modules_install
 
-.PHONY: all links clean install
+.PHONY: all links clean install install-fallback

@@ -42,6 +42,10 @@ configure_file(${MODULE}/dkms.conf ${DOCS}/dkms.conf @ONLY)
 install(FILES ${DOCS}/dkms.conf DESTINATION ${LVSD_IPVS_SOURCES} COMPONENT dkms EXCLUDE_FROM_ALL)
 install(PROGRAMS ${MODULE}/dkms-keep-stock DESTINATION ${LVSD_IPVS_SOURCES} COMPONENT dkms EXCLUDE_FROM_ALL)
 install(PROGRAMS ${PROJECT_SOURCE_DIR}/ipvs/lvsd-ipvs DESTINATION /usr/sbin COMPONENT dkms EXCLUDE_FROM_ALL)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/ipvs/lvsd-ipvs)
+execute_process(COMMAND sh ${PROJECT_SOURCE_DIR}/ipvs/lvsd-ipvs modprobe-rules OUTPUT_FILE ${DOCS}/zz-lvsd-ipvs.conf
+    COMMAND_ERROR_IS_FATAL ANY)
+install(FILES ${DOCS}/zz-lvsd-ipvs.conf DESTINATION ${LVSD_SYSTEM_LIB}/modprobe.d COMPONENT dkms EXCLUDE_FROM_ALL)
 lvs_manual(${PROJECT_SOURCE_DIR}/etc/man/lvsd-ipvs.7 dkms)
 lvs_manual(${PROJECT_SOURCE_DIR}/etc/man/lvsd-ipvs.8 dkms)
 

@@ -89,7 +89,7 @@ CONTENTS = {
         "usr/sbin/lvsd-ipvs", "usr/share/man/man7/lvsd-ipvs.7.gz", "usr/share/man/man8/lvsd-ipvs.8.gz",
         r"usr/src/lvsd-ipvs-[\d.]+/dkms.conf", r"usr/src/lvsd-ipvs-[\d.]+/Kbuild", r"usr/src/lvsd-ipvs-[\d.]+/main.c",
         r"usr/src/lvsd-ipvs-[\d.]+/stubs/ip_vs_rr.c", r"usr/src/lvsd-ipvs-[\d.]+/uapi/lvsd_ipvs.h",
-        "usr/share/doc/lvsd-ipvs-dkms/copyright"),
+        "(usr/)?lib/modprobe.d/zz-lvsd-ipvs.conf", "usr/share/doc/lvsd-ipvs-dkms/copyright"),
     "cockpit-lvsd": tuple(f"usr/share/cockpit/lvsd/{file.name}" for file in (ROOT / "etc/cockpit").iterdir()),
 }
 
