@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 cmake_minimum_required(VERSION 3.25)
-project(lvsd VERSION 1.0.0 LANGUAGES C CXX)
+project(lvsd LANGUAGES C CXX)
+set(LVSD_VERSION 1.0.0-rc1) # project() takes only numbers
 
 option(LVSD_TESTS "build unit, simulation and fuzz-corpus tests" ON)
 option(LVSD_FUZZ "link libFuzzer into the fuzz targets (clang only)" OFF)
@@ -39,7 +40,7 @@ target_compile_options(lvs_options INTERFACE
     $<$<CXX_COMPILER_ID:GNU>:-fno-coroutines> # g++ 12.2 miscompiles co_await: make its use an error
     $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288> # KiB; g++ collects its garbage less often
     $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>) # std::stable_sort of libstdc++ 12 under clang 19
-target_compile_definitions(lvs_options INTERFACE LVSD_VERSION="${PROJECT_VERSION}")
+target_compile_definitions(lvs_options INTERFACE LVSD_VERSION="${LVSD_VERSION}")
 if(CMAKE_UNITY_BUILD)
     # g++ takes the joined files for headers, and warns of their private types.
     target_compile_options(lvs_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)

@@ -8,7 +8,8 @@ set(DOCS ${CMAKE_CURRENT_BINARY_DIR})
 cmake_host_system_information(RESULT DEBIAN_VERSION QUERY DISTRIB_VERSION_ID)
 cmake_host_system_information(RESULT DEBIAN_SUITE QUERY DISTRIB_VERSION_CODENAME)
 set(LVSD_RELEASE 1+deb${DEBIAN_VERSION})
-set(LVSD_IPVS_SOURCES /usr/src/lvsd-ipvs-${PROJECT_VERSION})
+set(LVSD_IPVS_SOURCES /usr/src/lvsd-ipvs-${LVSD_VERSION})
+string(REPLACE - ~ LVSD_DEB_VERSION ${LVSD_VERSION}) # dpkg sorts 1.0.0~rc1 before 1.0.0
 
 configure_file(changelog.Debian.in ${DOCS}/changelog.Debian @ONLY)
 configure_file(${PROJECT_SOURCE_DIR}/CHANGELOG ${DOCS}/changelog COPYONLY)
@@ -54,7 +55,7 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/etc/cockpit/ DESTINATION /usr/share/cock
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_VENDOR "lvsd")
 set(CPACK_PACKAGE_CONTACT "lvsd maintainers <maintainers@lvsd.invalid>")
-set(CPACK_PACKAGE_VERSION ${PROJECT_VERSION})
+set(CPACK_PACKAGE_VERSION ${LVSD_DEB_VERSION})
 set(CPACK_PACKAGE_DIRECTORY ${PROJECT_BINARY_DIR}/packages)
 set(CPACK_STRIP_FILES ON)
 set(CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS

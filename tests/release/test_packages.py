@@ -87,8 +87,8 @@ CONTENTS = {
         "usr/share/lvsd/lvsd.schema.json", "usr/share/doc/lvsd/copyright", "usr/share/doc/lvsd/changelog.Debian.gz"),
     "lvsd-ipvs-dkms": (
         "usr/sbin/lvsd-ipvs", "usr/share/man/man7/lvsd-ipvs.7.gz", "usr/share/man/man8/lvsd-ipvs.8.gz",
-        r"usr/src/lvsd-ipvs-[\d.]+/dkms.conf", r"usr/src/lvsd-ipvs-[\d.]+/Kbuild", r"usr/src/lvsd-ipvs-[\d.]+/main.c",
-        r"usr/src/lvsd-ipvs-[\d.]+/stubs/ip_vs_rr.c", r"usr/src/lvsd-ipvs-[\d.]+/uapi/lvsd_ipvs.h",
+        r"usr/src/lvsd-ipvs-[^/]+/dkms.conf", r"usr/src/lvsd-ipvs-[^/]+/Kbuild", r"usr/src/lvsd-ipvs-[^/]+/main.c",
+        r"usr/src/lvsd-ipvs-[^/]+/stubs/ip_vs_rr.c", r"usr/src/lvsd-ipvs-[^/]+/uapi/lvsd_ipvs.h",
         "(usr/)?lib/modprobe.d/zz-lvsd-ipvs.conf", "usr/share/doc/lvsd-ipvs-dkms/copyright"),
     "cockpit-lvsd": tuple(f"usr/share/cockpit/lvsd/{file.name}" for file in (ROOT / "etc/cockpit").iterdir()),
 }

@@ -21,7 +21,7 @@ from labkit.paths import ROOT  # noqa: E402
 from labkit.waiting import wait_for  # noqa: E402
 from release._former import VERSION as OLD  # noqa: E402
 
-NEW = re.search(r"project\(lvsd VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())[1]
+NEW = re.search(r"set\(LVSD_VERSION (\S+)\)", (ROOT / "CMakeLists.txt").read_text())[1]
 # One wire carries both networks. s1 and s2 use direct routing, and s3 and s4 are behind NAT.
 DR_VIP, NAT_VIP, GATEWAY = "10.77.0.100", "10.77.0.101", "10.78.0.1"
 DIRECT = topology.dr(directors=0, servers=2)
