@@ -87,6 +87,7 @@ struct DestSettings {  // compared by diff()
     model::Tunnel tunnel;
     std::vector<IpAddress> sources{};  // our module, with NAT: these replace the client's address; at most 16
     model::ProxyProtocol proxy_protocol = model::ProxyProtocol::off;  // only with `sources`
+    std::uint32_t idle_seconds = 0;  // our module: the timeout of UDP and of established flows; 0: the namespace's
     friend bool operator==(const DestSettings&, const DestSettings&) = default;
 };
 

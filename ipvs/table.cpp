@@ -65,6 +65,7 @@ std::string describe(const DestSettings& settings) {
         fmt::format("{}, weight {}", settings.sources.empty() ? name_of(settings.forward) : "fullnat", settings.weight);
     if (settings.proxy_protocol != model::ProxyProtocol::off)
         text += fmt::format(", PROXY {}", to_string(settings.proxy_protocol));
+    if (settings.idle_seconds != 0) text += fmt::format(", idle timeout {}s", settings.idle_seconds);
     if (settings.upper_threshold != 0 || settings.lower_threshold != 0)
         text += fmt::format(", thresholds {}..{}", settings.lower_threshold, settings.upper_threshold);
     if (settings.tunnel.type == model::TunnelType::gue) text += fmt::format(", gue port {}", settings.tunnel.port);

@@ -69,6 +69,7 @@ DestSettings parse_dest_settings(const DestNest& nest, Family family) {
     }
     if (const auto version = nest.number<std::uint32_t>(LVSD_IPVS_DEST_ATTR_PROXY); version.value_or(0) != 0)
         out.proxy_protocol = version == 1U ? model::ProxyProtocol::v1 : model::ProxyProtocol::v2;
+    out.idle_seconds = nest.number<std::uint32_t>(LVSD_IPVS_DEST_ATTR_IDLE_TIMEOUT).value_or(0);
     return out;
 }
 

@@ -43,8 +43,8 @@ std::uint16_t find_extension() {
     return resolve_extension().id;
 }
 
-bool has_full_nat() {
-    return resolve_extension().version >= 2;
+std::uint32_t extension_version() {
+    return resolve_extension().version;
 }
 
 Fd join_late_binding(std::uint16_t extension) {

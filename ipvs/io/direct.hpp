@@ -19,8 +19,8 @@ namespace lvs::ipvs {
 [[nodiscard]] std::string module_refusal();
 // The number of the netlink family LVSD_IPVS; 0: our module is not loaded. This never loads it.
 [[nodiscard]] std::uint16_t find_extension();
-// Our module is loaded, and is new enough to know DestSettings::sources.
-[[nodiscard]] bool has_full_nat();
+// The version of that family; 0: our module is not loaded, or the request failed.
+[[nodiscard]] std::uint32_t extension_version();
 // Opens a socket on which the module asks for the server of a connection (late binding). Returns an empty Fd if the
 // module does not support late binding or is not loaded.
 [[nodiscard]] Fd join_late_binding(std::uint16_t extension);

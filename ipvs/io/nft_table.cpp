@@ -15,8 +15,12 @@ constexpr Duration kNftTimeout = std::chrono::seconds(20);
 constexpr Duration kPause = std::chrono::milliseconds(500);  // other programs may change their rules all the time
 constexpr Duration kRetry = std::chrono::seconds(2);
 
+// Packets change the named sets, so the output has neither their elements nor the comments that count them.
 Result<std::string> nft(const std::string& script) {
-    return run_program({"/usr/sbin/nft", "-f", "-"}, script, kNftTimeout);
+    auto text = run_program({"/usr/sbin/nft", "--terse", "-f", "-"}, script, kNftTimeout);
+    for (std::size_t at = 0; text && (at = text->find("\t# count ", at)) != std::string::npos;)
+        text->erase(at, text->find('\n', at) - at);
+    return text;
 }
 
 }  // namespace

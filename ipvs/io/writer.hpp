@@ -118,6 +118,7 @@ inline void put_dest_settings(Writer& out, const DestSettings& settings) {
     if (!sources.empty()) out.bytes(LVSD_IPVS_DEST_ATTR_SOURCES, sources.data(), sources.size());
     if (settings.proxy_protocol != model::ProxyProtocol::off)
         out.u32(LVSD_IPVS_DEST_ATTR_PROXY, settings.proxy_protocol == model::ProxyProtocol::v1 ? 1 : 2);
+    if (settings.idle_seconds != 0) out.u32(LVSD_IPVS_DEST_ATTR_IDLE_TIMEOUT, settings.idle_seconds);
     if (settings.tunnel == model::Tunnel{}) return;  // the default needs no attributes
     out.u8(IPVS_DEST_ATTR_TUN_TYPE, static_cast<std::uint8_t>(settings.tunnel.type));
     out.u16(IPVS_DEST_ATTR_TUN_PORT, htons(settings.tunnel.port));

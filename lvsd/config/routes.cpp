@@ -86,6 +86,20 @@ public:
         if (draft_.sorry_server) check_tcp_server(*draft_.sorry_server);
     }
 
+    // These settings are valid for full NAT, but lvsd-proxy has no use for them.
+    void check_header_by_proxy() {
+        const auto warn = [this](std::string_view key) {
+            if (draft_.fields.given(key))
+                report_.warn(draft_.fields.place_of(key),
+                             fmt::format("this `{}` has no effect, because lvsd-proxy serves `proxy_protocol`; remove "
+                                         "it, or see `proxy_protocol_in_kernel`",
+                                         key));
+        };
+        std::ranges::for_each(kNotOfTcpProxy, warn);
+        warn("source_addresses");
+        if (std::ranges::count(kSchedulersOfProxy, draft_.service.scheduler) == 0) warn("scheduler");
+    }
+
 private:
     void check_direct(const std::vector<CheckDraft>& checks) {
         for (const auto& each : checks)
@@ -233,10 +247,16 @@ void validate_routes(const ServiceDraft& draft, Report& report) {
     if (draft.fields.given("routes")) return RouteRules(draft, report).check();
     const auto forward = draft.service.forward;
     if (forward == Forward::proxy) RouteRules(draft, report).check_tcp_proxy();
+    if (model::leaves_header_to_proxy(draft.service)) RouteRules(draft, report).check_header_by_proxy();
     for (const auto& row : model::proxy_rows()) {
         const auto key = row.key.key;
         if (!draft.fields.given(key) || key == "allow" || key == "deny") continue;
         const auto place = draft.fields.place_of(key);
+        if (key == "idle_timeout" && forward != Forward::proxy) {
+            if (draft.service.proxy.idle_timeout.value_or(Duration{}) % std::chrono::seconds(1) != Duration{})
+                report.add(place, "`idle_timeout` needs whole seconds in a service without `routes`; round it");
+            continue;
+        }
         const auto hint = hint_without_routes(key);
         const bool is_of_fullnat = key == "proxy_protocol";
         if (std::ranges::count(kOnlyOfRoutes, key) + std::ranges::count(kOnlyOfHttp, key) != 0)

@@ -391,7 +391,7 @@ void check_metrics_port(const Draft& draft, Report& report) {
     const auto* metrics = std::get_if<Endpoint>(&draft.config.metrics.listen);
     if (metrics == nullptr) return;
     for (const auto& each : draft.services) {
-        if (!each.service.is_proxied()) continue;
+        if (!needs_proxy(each.service)) continue;
         for (const auto& address : addresses_of(each.service))
             if (model::overlap(address, *metrics))
                 report.add(each.fields.place_of(each.fields.given("address") ? "address" : "addresses"),

@@ -48,6 +48,11 @@ void check_full_nat(const ServiceDraft& draft, Report& report) {
     if (has_header && draft.match_known && !suits_proxy)
         report.add(fields.place_of("proxy_protocol"),
                    "`proxy_protocol` needs TCP and an `address` with a port; change the service, or remove it");
+    if (service.proxy_protocol_in_kernel && !has_header && !fields.is_wrong("forward") &&
+        !fields.is_wrong("proxy_protocol"))
+        report.add(fields.place_of("proxy_protocol_in_kernel"),
+                   "`proxy_protocol_in_kernel` needs `forward = \"fullnat\"`, `proxy_protocol` and no `routes`; change "
+                   "the service, or remove it");
     bool is_used = is_whole;
     const auto check = [&](const ServerDraft& each) {
         if (!each.address_known || !each.forward_known) return;

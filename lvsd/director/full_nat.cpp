@@ -25,6 +25,15 @@ void set_forward(model::VirtualService& service, Forward forward) {
     with_each_server(service, [forward](model::RealServer& server) { server.forward = forward; });
 }
 
+bool may_use_full_nat(const model::VirtualService& service) {
+    if (service.has_routes())  // `late_binding = "on"` promises that the servers see the client's address
+        return model::may_bind_late(service) &&
+               (service.forward == Forward::fullnat || service.late_binding == model::LateBindingMode::automatic);
+    bool out = false;
+    with_each_server(service, [&out](const auto& server) { out |= server.forward == Forward::fullnat; });
+    return out;
+}
+
 // Why IPVS cannot serve the service. Empty: it can.
 std::string_view need_of_proxy(const model::VirtualService& service, Module module) {
     if (service.forward != Forward::fullnat || service.has_routes()) return {};
@@ -32,8 +41,10 @@ std::string_view need_of_proxy(const model::VirtualService& service, Module modu
     with_each_server(service,
                      [&](const auto& server) { is_mixed |= server.address.address.family() != service.family; });
     if (is_mixed) return "a server has another IP version";
-    const bool has_header = service.proxy.proxy_protocol != model::ProxyProtocol::off;
-    return has_header && module == Module::stock ? "only lvsd's IPVS module can send the PROXY header" : "";
+    if (model::leaves_header_to_proxy(service)) return "it has `proxy_protocol`";
+    return service.proxy_protocol_in_kernel && module == Module::stock
+               ? "only lvsd's IPVS module can send the PROXY header"
+               : "";
 }
 
 // The rules 2 to 4 of full_nat.hpp.
@@ -69,11 +80,12 @@ public:
                         (service.forward != Forward::fullnat && model::is_likely_gateway(config_, service, own))))
             return;
         const auto moving = moving_.of(service);
+        const auto candidates = facts_.is_stock() ? std::vector<model::VirtualAddress>() : moving;
         std::set<IpAddress> used;
         with_each_server(service, [&](model::RealServer& server) {
             if (!is_late && server.forward != Forward::fullnat) return;
             server.forward = Forward::fullnat;
-            const auto sources = resolve_server(service, server, moving);
+            const auto sources = resolve_server(service, server, candidates);
             used.insert(sources.begin(), sources.end());
         });
         if (is_late) service.forward = Forward::fullnat;
@@ -84,10 +96,29 @@ public:
             add_limit(service, "`one_packet` is off, because it needs lvsd's IPVS module");
     }
 
+    void resolve_idle_timeout(model::VirtualService& service) {
+        const auto timeout = model::ipvs_idle_timeout(service);
+        if (!timeout || facts_.module == Module::unknown) return;
+        if (facts_.has_idle_timeout)
+            return with_each_server(service, [&](model::RealServer& server) { server.idle_timeout = *timeout; });
+        const bool has_ports =
+            facts_.is_stock() && may_use_full_nat(service) &&
+            (service.protocol == model::Protocol::udp || std::holds_alternative<Fwmark>(service.match));
+        if (has_ports)
+            for (const auto& key : engine::service_keys(service))
+                out_.source_nat.udp_timeouts[key] = std::chrono::duration_cast<std::chrono::seconds>(*timeout);
+        if (!service.proxy.idle_timeout) return;
+        const auto text = fmt::format(
+            "it {}, because the loaded IPVS module has only the timeouts of `ipvsadm --set`; load the module of this "
+            "lvsd",
+            has_ports ? "only frees the UDP ports of full NAT" : "has no effect");
+        notes_[{"`idle_timeout`", text}].push_back(service.name);
+    }
+
     FullNat finish() {
-        for (const auto& [text, services] : notes_) {
+        for (const auto& [note, services] : notes_) {
             const auto more = services.size() == 1 ? "" : fmt::format(" and {} more", services.size() - 1);
-            out_.notes.push_back(fmt::format("full NAT of {}{}: {}", services.front(), more, text));
+            out_.notes.push_back(fmt::format("{} of {}{}: {}", note.first, services.front(), more, note.second));
         }
         return std::move(out_);
     }
@@ -123,58 +154,60 @@ private:
 
     void give_to_proxy(model::VirtualService& service, std::string_view why) {
         set_forward(service, Forward::proxy);
-        service.proxy.stream_timeout = {};  // the default of a TCP proxy
+        service.proxy.stream_timeout = service.proxy.idle_timeout.value_or(Duration{});
         with_each_server(service, [](model::RealServer& server) {
             for (auto& check : server.checks)
                 check.via = model::Via::server;
         });
         const auto text = fmt::format("lvsd-proxy serves it, because {}; a failover breaks its connections", why);
         out_.shown[service.name] = text;
-        notes_[text].push_back(service.name);
+        notes_[{"full NAT", text}].push_back(service.name);
     }
 
     void add_limit(const model::VirtualService& service, const std::string& text) {
         out_.shown[service.name] += "; " + text;
-        if (!service.has_routes()) notes_[text].push_back(service.name);
+        if (!service.has_routes()) notes_[{"full NAT", text}].push_back(service.name);
     }
 
     void describe(const model::VirtualService& service, const std::set<IpAddress>& sources,
                   const std::vector<model::VirtualAddress>& moving) {
         std::vector<std::string> names;
-        bool is_fixed = false;
+        bool is_fixed = false, is_shared = false;
         for (const auto& source : sources) {
             names.push_back(to_string(source));
             is_fixed |= std::ranges::count(moving, source, &Prefix::address) == 0;
+            is_shared |= moving_.is_virtual(source);
         }
         out_.shown[service.name] =
             names.empty() ? "no route leads to a server" : fmt::format("from {}", fmt::join(names, ", "));
         const auto limit = [&](const std::string& text) { add_limit(service, text); };
-        if (is_fixed && (!config_.routers.empty() || service.announce != model::Announce::never))
+        if (is_fixed && !facts_.is_stock() && (!config_.routers.empty() || service.announce != model::Announce::never))
             limit("the source address is fixed, so connections will not survive a failover (see fullnat.md)");
         if (service.active == model::Active::master)
             limit("only the master has the service, so connections will not survive a failover");
         if (facts_.module == Module::stock)
             limit(
-                "the kernel's IPVS module and nftables do it; a failover can break connections, and there is no fast "
-                "path");
+                "the kernel's IPVS module and nftables do it; connections will not survive a failover, and there is no "
+                "fast "
+                "path (fullnat.md has more limits)");
+        if (facts_.is_stock() && is_shared)
+            limit(
+                "the source address is virtual, so after a failover a client can get data of another; use a fixed one");
+        if (service.proxy_protocol_in_kernel)
+            out_.shown[service.name] += "; the kernel writes the PROXY header, so the servers must not use SYN cookies";
     }
 
     const model::Config& config_;
     const FullNatFacts& facts_;
     const model::MovingAddresses moving_;
     FullNat out_;
-    std::map<std::string, std::vector<std::string>> notes_;  // the services of each
+    std::map<std::pair<std::string, std::string>, std::vector<std::string>> notes_;  // services by subject and text
 };
 
 }  // namespace
 
-bool may_use_full_nat(const model::VirtualService& service) {
-    if (service.has_routes())  // `late_binding = "on"` promises that the servers see the client's address
-        return model::may_bind_late(service) &&
-               (service.forward == Forward::fullnat || service.late_binding == model::LateBindingMode::automatic);
-    bool out = false;
-    with_each_server(service, [&out](const auto& server) { out |= server.forward == Forward::fullnat; });
-    return out;
+bool depends_on_module(const model::VirtualService& service) {
+    return may_use_full_nat(service) || model::ipvs_idle_timeout(service);
 }
 
 std::set<IpAddress> full_nat_servers(const model::Config& config) {
@@ -187,8 +220,10 @@ std::set<IpAddress> full_nat_servers(const model::Config& config) {
 
 FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts, std::span<const Prefix> own) {
     Resolver resolver(config, facts);
-    for (auto& service : config.services)
+    for (auto& service : config.services) {
         if (may_use_full_nat(service)) resolver.resolve(service, own);
+        resolver.resolve_idle_timeout(service);
+    }
     return resolver.finish();
 }
 

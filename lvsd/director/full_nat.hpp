@@ -4,8 +4,10 @@
 //
 //   our IPVS module        the servers get their `sources`, and the module does everything
 //   the kernel's module    IPVS does NAT, and nftables replaces the source (ipvs/source_nat.hpp)
-//   neither can            the service gets Forward::proxy: for the PROXY protocol with the kernel's module, and for
-//                          servers of the other IP version
+//   neither can            the service gets Forward::proxy: for servers of the other IP version, and for the PROXY
+//                          protocol, unless the file asks for the kernel and our module is loaded
+//
+// It also gives `idle_timeout` to the servers of every method, if the module knows that setting.
 //
 // A connection survives a failover only if its source address moves together with the service's address. So the source
 // is the first of these that exists:
@@ -14,6 +16,7 @@
 //   3. the service's virtual address, if a router leads to the server. A server on a link of the director would answer
 //      that address through its own gateway, and may have none;
 //   4. the fixed address from which the director reaches the server.
+// The kernel's module skips 2 and 3. Its directors do not know each other's ports, so they must not share an address.
 #pragma once
 
 #include <map>
@@ -38,6 +41,7 @@ struct FullNatFacts {
     enum class Module : std::uint8_t { unknown, stock, ours };  // an old module of ours counts as stock
     Module module = Module::unknown;                            // the last one that was loaded
     std::map<IpAddress, Path> paths{};                          // by server; the last known one while it has no route
+    bool has_idle_timeout = false;                              // that module takes a timeout for each server
     [[nodiscard]] bool is_stock() const { return module == Module::stock; }
     friend bool operator==(const FullNatFacts&, const FullNatFacts&) = default;
 };
@@ -49,7 +53,7 @@ struct FullNat {
 };
 
 // Whether resolve_full_nat() may change the service.
-[[nodiscard]] bool may_use_full_nat(const model::VirtualService& service);
+[[nodiscard]] bool depends_on_module(const model::VirtualService& service);
 // The servers whose paths resolve_full_nat() needs. A host name without an address appears as 0.0.0.0 or ::.
 [[nodiscard]] std::set<IpAddress> full_nat_servers(const model::Config& config);
 // Changes `config`, which has addresses in place of host names, into what this machine can do. A service with late

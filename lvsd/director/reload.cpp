@@ -54,7 +54,7 @@ std::set<std::string> addresses_in(const model::Config& config) {
 
 // Whether the engine gets another configuration than the written one.
 bool depends_on_facts(const model::Config& config) {
-    return std::ranges::any_of(config.services, may_use_full_nat) || !host_names_in(config).empty();
+    return std::ranges::any_of(config.services, depends_on_module) || !host_names_in(config).empty();
 }
 
 Audience reader_of(const dbus::Command& command) {

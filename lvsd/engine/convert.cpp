@@ -71,7 +71,8 @@ ipvs::DestSettings dest_settings(const model::VirtualService& service, const mod
     ipvs::DestSettings out;
     out.forward = is_nat(server.forward) ? model::Forward::nat : server.forward;
     out.sources = server.sources;
-    if (!out.sources.empty() && !service.has_routes()) out.proxy_protocol = service.proxy.proxy_protocol;
+    if (!out.sources.empty() && service.proxy_protocol_in_kernel) out.proxy_protocol = service.proxy.proxy_protocol;
+    out.idle_seconds = static_cast<std::uint32_t>(server.idle_timeout / std::chrono::seconds(1));
     out.weight = weight;
     out.upper_threshold = server.upper_threshold;
     out.lower_threshold = server.lower_threshold;

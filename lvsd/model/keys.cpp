@@ -135,8 +135,19 @@ constexpr std::array kService{
          .doc = "Only with `forward = \"fullnat\"`: the addresses that the servers see instead of the client's. Each "
                 "allows about 64000 connections to one server. Connections survive a failover if these are addresses "
                 "of the service's virtual router. Default: such an address on the network that leads to the server; "
-                "else, for a server behind a router, the address of the service; else the director's own address.",
+                "else, for a server behind a router, the address of the service; else the director's own address. "
+                "With the kernel's IPVS module no connection survives, and the default is always the director's own "
+                "address.",
          .example = R"(["10.0.0.1", "10.0.0.5"])"}))),
+    brief(member<&VirtualService::proxy_protocol_in_kernel>(
+        {.key = "proxy_protocol_in_kernel",
+         .doc =
+             "Only with `forward = \"fullnat\"` and `proxy_protocol`: lvsd's IPVS module writes the header instead of "
+             "lvsd-proxy, so connections "
+             "can survive a failover. The servers must not use SYN cookies (on Linux, set net.ipv4.tcp_syncookies = "
+             "0). While a server "
+             "uses them, a client can forge the header. With the kernel's module, lvsd-proxy still serves the service.",
+         .example = "true"})),
     brief(member<&VirtualService::select>(
         {.key = "select",
          .doc = "With `one`, only one server gets connections: the first healthy one, by `tier` and then in the order "

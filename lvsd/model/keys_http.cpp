@@ -87,7 +87,8 @@ constexpr std::array kProxy{
     of_proxy<&ProxySettings::proxy_protocol>(
         {.key = "proxy_protocol",
          .doc = "Only with `routes`, `forward = \"proxy\"` or `forward = \"fullnat\"`: each connection to a server "
-                "begins with the client's address, in this version of the PROXY protocol. The servers must expect it.",
+                "begins with the client's address, in this version of the PROXY protocol. The servers must expect it. "
+                "With full NAT, lvsd-proxy then serves the service, unless it has `proxy_protocol_in_kernel`.",
          .example = R"("v2")"}),
     of_proxy<&ProxySettings::proxy_protocol_from>(
         {.key = "proxy_protocol_from",
@@ -166,7 +167,11 @@ constexpr std::array kProxy{
         {.key = "idle_timeout",
          .min = kSecond,
          .max = kDay,
-         .doc = "Only with `routes`: how long a client's connection stays open without a request.",
+         .doc = "With `routes`: how long a client's connection stays open without a request. In a service of IPVS: how "
+                "long a UDP flow or an established connection may be silent, in whole seconds. That needs lvsd's IPVS "
+                "module; with the kernel's, "
+                "it only frees the UDP ports of full NAT. Default: \"1m\" with `routes`; \"15s\" for UDP on port 53 or "
+                "123; else the timeouts of `ipvsadm --set`.",
          .example = R"("5m")"}),
     of_proxy<&ProxySettings::connect_timeout>(
         {.key = "connect_timeout",

@@ -73,7 +73,8 @@ struct RealServer {
     Weight weight = Weight::of(1);
     Forward forward = Forward::nat;
     std::vector<IpAddress>
-        sources;  // with full NAT: the addresses that replace the client's; the director chooses them
+        sources;              // with full NAT: the addresses that replace the client's; the director chooses them
+    Duration idle_timeout{};  // the director sets it for our module; 0: the namespace's
     Tunnel tunnel;
     std::uint32_t upper_threshold = 0;  // connections; no new ones above this; 0 = no limit
     std::uint32_t lower_threshold = 0;  // new ones again below this; 0 = three quarters of the upper
@@ -132,6 +133,7 @@ struct VirtualService {
     bool fallback = true;                      // sh, mh, dh: another server for clients whose server has weight 0
     Forward forward = Forward::nat;            // default of its servers
     std::vector<IpAddress> source_addresses;   // with full NAT; empty: lvsd chooses one for each server
+    bool proxy_protocol_in_kernel = false;     // with full NAT: our module writes the header, not lvsd-proxy
     Select select = Select::all;
     bool failback = false;  // with Select::one: an earlier server of the file gets the connections back
     OnFailure on_failure = OnFailure::weight0;
@@ -184,6 +186,27 @@ struct VirtualService {
     std::vector<Endpoint> out{*first};
     out.insert(out.end(), service.more.begin(), service.more.end());
     return out;
+}
+
+// Whether lvsd-proxy serves this service with full NAT because of its PROXY header, whichever module is loaded.
+[[nodiscard]] inline bool leaves_header_to_proxy(const VirtualService& service) {
+    return service.forward == Forward::fullnat && !service.has_routes() &&
+           service.proxy.proxy_protocol != ProxyProtocol::off && !service.proxy_protocol_in_kernel;
+}
+
+// Like is_proxied(), for a configuration as it is written, before the director has resolved full NAT.
+[[nodiscard]] inline bool needs_proxy(const VirtualService& service) {
+    return service.is_proxied() || leaves_header_to_proxy(service);
+}
+
+// How long IPVS keeps a silent flow of this service. Absent: the timeout of the network namespace.
+[[nodiscard]] inline std::optional<Duration> ipvs_idle_timeout(const VirtualService& service) {
+    if (needs_proxy(service)) return std::nullopt;
+    if (service.proxy.idle_timeout || service.protocol != Protocol::udp) return service.proxy.idle_timeout;
+    const auto addresses = addresses_of(service);
+    const auto is_dns_or_ntp = [](const Endpoint& each) { return each.port == 53 || each.port == 123; };
+    if (addresses.empty() || !std::ranges::all_of(addresses, is_dns_or_ntp)) return std::nullopt;
+    return std::chrono::seconds(15);
 }
 
 // ---- the configuration ------------------------------------------------------------------------------------
@@ -260,9 +283,7 @@ struct Config {
     std::vector<Tracker> trackers;
     std::vector<VirtualService> services;
     // Whether the kernel's IPVS has anything to do: services with routes do not need it.
-    [[nodiscard]] bool needs_ipvs() const {
-        return std::ranges::any_of(services, [](const VirtualService& service) { return !service.is_proxied(); });
-    }
+    [[nodiscard]] bool needs_ipvs() const { return !std::ranges::all_of(services, needs_proxy); }
     friend bool operator==(const Config&, const Config&) = default;
 };
 

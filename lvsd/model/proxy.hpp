@@ -97,6 +97,8 @@ struct TlsSettings {
     friend bool operator==(const TlsSettings&, const TlsSettings&) = default;
 };
 
+inline constexpr Duration kHttpIdleTimeout = std::chrono::minutes(1);
+
 struct ProxySettings {
     AccessLog access_log = AccessLog::off;
     std::string access_log_file;  // empty: lvsd's own log
@@ -107,7 +109,7 @@ struct ProxySettings {
     std::uint32_t max_header_size = 16384;  // bytes
     std::uint32_t max_headers = 100;
     Duration header_timeout = std::chrono::seconds(30);
-    Duration idle_timeout = std::chrono::minutes(1);
+    std::optional<Duration> idle_timeout{};  // absent: kHttpIdleTimeout; without routes, see ipvs_idle_timeout()
     Duration connect_timeout = std::chrono::seconds(3);
     Duration queue_timeout = std::chrono::seconds(5);
     Duration stream_timeout = std::chrono::hours(1);

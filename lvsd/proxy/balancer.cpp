@@ -514,9 +514,10 @@ void Balancer::on_second(ClientConnection& client) {
     if (!client.streams.empty()) return;
     const auto& settings = client.config->settings;
     const bool is_idle = state == State::open && !client.was_in_head && client.output().is_empty();
-    auto timeout = client.last_stream == 0 || client.was_in_head ? settings.header_timeout : settings.idle_timeout;
-    if (client.last_stream == 0 && client.codec->is_multiplexed()) timeout = settings.idle_timeout;
-    if (state != State::open) timeout = std::max(settings.idle_timeout, kMinLinger);
+    const auto idle = settings.idle_timeout.value_or(model::kHttpIdleTimeout);
+    auto timeout = client.last_stream == 0 || client.was_in_head ? settings.header_timeout : idle;
+    if (client.last_stream == 0 && client.codec->is_multiplexed()) timeout = idle;
+    if (state != State::open) timeout = std::max(idle, kMinLinger);
     if (is_removed && is_idle && !client.codec->is_multiplexed()) timeout = kIdleAfterRemoval;
     if (now_ - client.since < timeout) return;
     if (state == State::aborted) return force(client, Ending::reset);

@@ -26,7 +26,7 @@
 
 namespace lvs::proxy::wire {
 
-inline constexpr std::uint32_t kVersion = 7;
+inline constexpr std::uint32_t kVersion = 8;
 inline constexpr std::size_t kMaxCertificate = 60'000;
 inline constexpr std::size_t kPiece = std::size_t{32} * 1024;
 inline constexpr std::size_t kMaxCommand = std::size_t{1} << 30U;

@@ -453,8 +453,9 @@ private:
             count(kNoPort))
             add(kNoPort, server.last_no_port,
                 fmt::format("clients of {} were refused, because full NAT had no source port left", name()),
-                fmt::format("{} were refused; a source address has about 64,000 ports for each server", server.no_port),
-                "add virtual addresses, and name them in `source_addresses`: see fullnat.md");
+                fmt::format("{} were refused; a source address has at most 64,512 ports for each server",
+                            server.no_port),
+                "name more virtual addresses in `source_addresses`, or shorten `idle_timeout` for UDP: see fullnat.md");
     }
 
     // The first clients of a new service go to different servers, so their connections count together.

@@ -166,7 +166,7 @@
 #include <linux/types.h>
 
 #define LVSD_IPVS_GENL_NAME "LVSD_IPVS"
-#define LVSD_IPVS_GENL_VERSION 2	/* 1 has no full NAT */
+#define LVSD_IPVS_GENL_VERSION 3	/* 1 has no full NAT, 2 no idle timeout */
 #define LVSD_IPVS_GROUP_EVENTS "events"
 #define LVSD_IPVS_GROUP_HEALTH "health"
 

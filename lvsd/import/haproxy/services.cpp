@@ -153,7 +153,8 @@ private:
         proxy.header_timeout =
             within_limits(timeout_of(frontend_, {"http-request", "client"}).value_or(proxy.header_timeout));
         proxy.idle_timeout = within_limits(
-            timeout_of(frontend_, {"http-keep-alive", "http-request", "client"}).value_or(proxy.idle_timeout));
+            timeout_of(frontend_, {"http-keep-alive", "http-request", "client"}).value_or(model::kHttpIdleTimeout));
+        if (proxy.idle_timeout == model::kHttpIdleTimeout) proxy.idle_timeout.reset();
         add_pages(frontend_.error_files, {}, proxy.rules);
         if (!proxy.rules.error_pages.empty())
             scope_.at("error_pages").note({}, "copy these files elsewhere before you purge HAProxy");

@@ -43,6 +43,11 @@ model::VirtualService new_service(Random& random) {
     out.passive_check = random.chance(40);
     if (random.chance(25)) out.on_failure = model::OnFailure::remove;
     if (random.chance(15)) out.forward = model::Forward::proxy;
+    if (!out.is_proxied() && random.chance(20)) out.proxy.idle_timeout = 1h;
+    if (out.forward == model::Forward::fullnat && random.chance(30)) {
+        out.proxy.proxy_protocol = model::ProxyProtocol::v2;
+        out.proxy_protocol_in_kernel = random.chance(50);
+    }
     return out;
 }
 

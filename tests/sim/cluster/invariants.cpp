@@ -188,6 +188,8 @@ void World::check_command(Host& host, const ipvs::Command& command) {
         command.verb == add_dest && server != nullptr && server->forward == model::Forward::fullnat &&
         host.has_our_module && server->sources.empty() && desired.table->contains(command.service))
         fail(host, "a server with full NAT gets no source address");
+    if (command.dest_settings.idle_seconds != 0 && !host.has_our_module)
+        fail(host, "the kernel's module gets an idle timeout, which it would never show");
     const auto entry = host.table.find(command.service);
     if (entry == host.table.end() || command.verb == add_dest || command.verb == set_service) return;
     for (const auto& [at, dest] : entry->second.dests) {

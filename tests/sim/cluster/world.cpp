@@ -21,6 +21,7 @@ IpAddress address_of(const Host& host) {
 director::FullNatFacts full_nat_facts(const Host& host, const model::Config& config) {
     using enum director::FullNatFacts::Module;
     director::FullNatFacts out{host.has_our_module ? ours : stock};
+    out.has_idle_timeout = host.has_our_module;
     for (const auto& server : director::full_nat_servers(config))
         if (!server.is_unspecified())
             out.paths[server] = {"eth1", server.v4() % 2 != 0 ? std::optional(server_address(254)) : std::nullopt,

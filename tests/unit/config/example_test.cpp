@@ -225,6 +225,7 @@ TEST(Example, OfEveryServiceKey) {
         {"active", "address = '192.0.2.1:80'\nrouter = 'r'\n"},
         {"router", "address = '192.0.2.1:80'\nactive = 'master'\n"},
         {"quorum_hysteresis", "address = '192.0.2.1:80'\nquorum = 3\n"},
+        {"proxy_protocol_in_kernel", "address = '192.0.2.1:80'\nforward = 'fullnat'\nproxy_protocol = 'v2'\n"},
         {"one_packet", "address = '192.0.2.1:53'\nprotocol = 'udp'\n"},
     };
     for (const auto& row : model::proxy_rows())

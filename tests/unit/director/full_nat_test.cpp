@@ -40,6 +40,7 @@ protected:
     }
 
     const std::string kVip = "'192.0.2.10/24'";
+    const std::string kInKernel = "proxy_protocol = 'v1'\nproxy_protocol_in_kernel = true";
     FullNatFacts facts_{Module::ours,
                         {{ip("10.0.0.11"), {"eth1", {}, ip("10.0.0.2"), 24}},
                          {ip("192.0.2.11"), {"eth0", {}, ip("192.0.2.2"), 24}},
@@ -78,12 +79,65 @@ TEST_F(FullNatTest, TheKernelsModuleGetsRulesOrLeavesItToTheProxy) {
     EXPECT_THAT(ipvs::nft_table(result_.source_nat),
                 testing::HasSubstr("192.0.2.10 . 80 . 192.0.2.11 : goto source_0"));
     EXPECT_THAT(ipvs::nft_table(result_.source_nat), testing::HasSubstr("{ 192.0.2.10 . 80 } masquerade"));
-    EXPECT_THAT(resolve(file(kVip, "proxy_protocol = 'v2'")), testing::StartsWith("lvsd-proxy serves it"));
+    EXPECT_THAT(resolve(file(kVip, kInKernel)), testing::StartsWith("lvsd-proxy serves it"));
     EXPECT_TRUE(config_.services[0].is_proxied());
     facts_.module = Module::ours;
-    (void)resolve(file(kVip, "proxy_protocol = 'v2'"));
+    (void)resolve(file(kVip, kInKernel));
     EXPECT_FALSE(config_.services[0].is_proxied());
     EXPECT_THAT(resolve(file(kVip, "", "[2001:db8::1]:80")), testing::HasSubstr("another IP version"));
+}
+
+TEST_F(FullNatTest, TheProxyWritesTheHeaderUnlessTheFileAsksForTheKernel) {
+    using testing::HasSubstr;
+    for (const auto module : {Module::unknown, Module::stock, Module::ours}) {
+        facts_.module = module;
+        EXPECT_THAT(resolve(file(kVip, "proxy_protocol = 'v2'\nidle_timeout = '7s'")),
+                    HasSubstr("lvsd-proxy serves it"));
+        EXPECT_TRUE(config_.services[0].is_proxied());
+        EXPECT_EQ(config_.services[0].proxy.stream_timeout, std::chrono::seconds(7));
+    }
+    EXPECT_THAT(resolve(file(kVip, kInKernel)), HasSubstr("must not use SYN cookies"));
+    EXPECT_THAT(errors(file(kVip, "proxy_protocol_in_kernel = true")), HasSubstr("`proxy_protocol_in_kernel` needs"));
+    EXPECT_THAT(to_string(parsed(file(kVip, "proxy_protocol = 'v2'\nsource_addresses = ['10.0.0.2']")).warnings.at(0)),
+                HasSubstr("`source_addresses` has no effect"));
+}
+
+TEST_F(FullNatTest, DirectorsWithTheKernelsModuleShareNoSourceUnasked) {
+    facts_.module = Module::stock;
+    const auto both = kVip + ", '10.0.0.1/24 dev eth1'";
+    const auto warns = testing::HasSubstr("a client can get data of another");
+    EXPECT_THAT(resolve(file(both)), testing::AllOf(testing::StartsWith("from 10.0.0.2;"), testing::Not(warns)));
+    EXPECT_THAT(resolve(file(both, "source_addresses = ['10.0.0.1']")), warns);
+}
+
+TEST_F(FullNatTest, OnlyAModuleThatKnowsTheIdleTimeoutGetsIt) {
+    const auto seconds = [this](int port, std::string_view keys) {
+        const auto text =
+            fmt::format("[virtual_service.web]\naddress = '192.0.2.10:{}'\nforward = 'dr'\nservers = ['10.0.0.11']\n{}",
+                        port, keys);
+        (void)resolve(text);
+        Rig rig(text);
+        rig.host.full_nat = facts_;
+        rig.wait(std::chrono::seconds(2));
+        EXPECT_THAT(rig.reload(dbus::Command::Verb::plan, text).text, testing::HasSubstr(R"("changes":false)"));
+        return rig.desired().table->begin()->second.dests.begin()->second.settings.idle_seconds;
+    };
+    for (const auto module : {Module::stock, Module::ours}) {
+        facts_.module = module;
+        EXPECT_EQ(seconds(53, "protocol = 'udp'"), 0U);
+        EXPECT_THAT(result_.notes, testing::IsEmpty());
+        EXPECT_EQ(seconds(80, "idle_timeout = '1m'"), 0U);
+        EXPECT_THAT(result_.notes,
+                    testing::ElementsAre(testing::StartsWith("`idle_timeout` of web: it has no effect")));
+    }
+    facts_.has_idle_timeout = true;
+    EXPECT_EQ(seconds(53, "protocol = 'udp'"), 15U);
+    EXPECT_EQ(seconds(123, "protocol = 'udp'"), 15U);
+    EXPECT_EQ(seconds(443, "protocol = 'udp'"), 0U);
+    EXPECT_EQ(seconds(53, ""), 0U);
+    EXPECT_EQ(seconds(53, "protocol = 'udp'\nidle_timeout = '1m'"), 60U);
+    EXPECT_THAT(result_.notes, testing::IsEmpty());
+    EXPECT_THAT(errors(file(kVip, "idle_timeout = '1500ms'")), testing::HasSubstr("whole seconds"));
 }
 
 TEST_F(FullNatTest, LateBindingUsesItUnlessTheClientsAddressIsPromised) {
@@ -121,7 +175,7 @@ TEST_F(FullNatTest, BadKeysAreRefused) {
 }
 
 TEST_F(FullNatTest, TheTableFollowsTheFacts) {
-    Rig rig(file(kVip, "proxy_protocol = 'v1'"));
+    Rig rig(file(kVip, kInKernel));
     const auto settings = [&rig] { return rig.desired().table->begin()->second.dests.begin()->second.settings; };
     rig.host.full_nat = facts_;
     rig.wait(std::chrono::seconds(2));
@@ -131,7 +185,7 @@ TEST_F(FullNatTest, TheTableFollowsTheFacts) {
     rig.host.full_nat.paths.at(ip("10.0.0.11")).source = ip("10.0.0.7");
     rig.wait(std::chrono::seconds(2));
     EXPECT_EQ(settings().sources, std::vector{ip("10.0.0.7")});
-    EXPECT_THAT(rig.reload(dbus::Command::Verb::plan, file(kVip, "proxy_protocol = 'v1'")).text,
+    EXPECT_THAT(rig.reload(dbus::Command::Verb::plan, file(kVip, kInKernel)).text,
                 testing::HasSubstr(R"("changes":false)"));
 }
 

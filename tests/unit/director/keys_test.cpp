@@ -87,6 +87,7 @@ std::vector<Section> sections() {
          {with(service + servers + check + "quorum = 10\nsorry_server = '10.0.0.9:80'"),
           with(service + servers + tunnel + check), with(service + servers + checks), with(service + routes + check),
           with(service + servers + "scheduler = 'mh'"), with(service + servers + "forward = 'fullnat'"),
+          with(service + servers + "forward = 'fullnat'\nproxy_protocol = 'v2'"),
           with(service + servers + "persistence = '1m'"), with(service + servers + "protocol = 'udp'"),
           with(service + servers + "active = 'master'\nrouter = 'r'"), with(service + routes + clients + rules),
           with(service + routes + "certificates = ['/a.pem']\naccess_log = 'text'\naccess_log_file = '/var/log/a'"),
@@ -175,6 +176,7 @@ auto history(Rig& rig) {
 bool has_effect(const std::string& before, const std::string& after, bool needs_restart) {
     Rig same(before), changed(before);
     same.host.full_nat.module = changed.host.full_nat.module = FullNatFacts::Module::ours;
+    same.host.full_nat.has_idle_timeout = changed.host.full_nat.has_idle_timeout = true;
     same.wait(std::chrono::seconds(2));
     changed.wait(std::chrono::seconds(2));
     const auto answer = changed.reload(dbus::Command::Verb::apply, after);

@@ -119,6 +119,8 @@ def alerts(director) -> set[str]:
 
 
 def master(node, config: str) -> Director:
+    if not is_ours():  # the first table would make the kernel run modprobe 60 times, which is slow in the emulator
+        node.run("modprobe -qa nft_chain_nat nft_ct nft_fib_inet nft_masq nft_nat nft_connlimit nft_reject_inet".split())
     director = Director(node, config).start()
     director.wait_routers("master")
     return director
@@ -157,13 +159,14 @@ def test_servers_stand_anywhere(make_cluster, serve):
         service("two", f"{VIP}:8", "10.0.0.11:7", 'source_addresses = ["10.0.0.1", "10.0.0.5"]'),
         service("ports", "10.0.0.5:0", "192.0.2.13", 'persistence = "1m"'))))
     client = cluster["c1"]
-    assert [seen_from(client, VIP, port) for port in (1, 2, 3)] == ["10.0.0.1", VIP, VIP]
-    assert seen_from(client, VIP, 4, socket.SOCK_DGRAM) == "10.0.0.1"
-    assert seen_from(client, VIP6, 5) == VIP6
+    back, front, front6 = ("10.0.0.1", VIP, VIP6) if is_ours() else ("10.0.0.2", "192.0.2.2", "2001:db8::2")
+    assert [seen_from(client, VIP, port) for port in (1, 2, 3)] == [back, front, front]
+    assert seen_from(client, VIP, 4, socket.SOCK_DGRAM) == back
+    assert seen_from(client, VIP6, 5) == front6
     assert seen_from(client, VIP6, 6) == "10.0.0.2"
     assert {seen_from(client, VIP, 8) for _ in range(20)} == {"10.0.0.1", "10.0.0.5"}
-    assert seen_from(cluster["s1"], "10.0.0.5", 7) == VIP
-    assert seen_from(cluster["s3"], VIP, 2) == VIP, "a server as its own client"
+    assert seen_from(cluster["s1"], "10.0.0.5", 7) == front
+    assert seen_from(cluster["s3"], VIP, 2) == front, "a server as its own client"
     assert seen_from(cluster["d1"], VIP, 1).startswith("10.0.0."), "the director as a client"
     assert not alerts(director)
     assert ("the kernel's IPVS module and nftables" in director.screen()) != is_ours()
@@ -181,23 +184,24 @@ def test_a_session_outlives_reloads_and_a_restart(make_cluster, serve):
         cluster["d1"].run(["nft", "flush", "ruleset"])
         wait_for(lambda: "lvsd has repaired it" in director.log(), 10, "the repair")
     assert ("lvsd_fullnat" in ruleset()) != is_ours()
+    usual, other = (VIP, "192.0.2.2") if is_ours() else ("192.0.2.2", VIP)
     with connect(cluster["c1"], VIP, 80) as session:
-        assert source_of(session) == VIP
+        assert source_of(session) == usual
         director.restart().wait_routers("master")
-        assert source_of(session) == VIP
-        director.accept(config + 'source_addresses = ["192.0.2.2"]\n')
-        wait_for(lambda: seen_from(cluster["c1"], VIP, 80) == "192.0.2.2", 10, "new connections have the new source")
+        assert source_of(session) == usual
+        director.accept(config + f'source_addresses = ["{other}"]\n')
+        wait_for(lambda: seen_from(cluster["c1"], VIP, 80) == other, 10, "new connections have the new source")
         director.accept(config.replace("fullnat", "nat"))
-        wait_for(lambda: "goto" not in ruleset(), 10, "the rules are gone")
-        assert source_of(session) == VIP
+        wait_for(lambda: "goto source" not in ruleset(), 10, "the rules are gone")
+        assert source_of(session) == usual
     assert director.stop() == 0
     assert ruleset() == ""
     assert cluster["d1"].run(["sysctl", "-n", "net.ipv4.vs.conntrack"]).stdout == "0\n"
 
 
-@pytest.mark.long(unless=["v2"])
-@pytest.mark.parametrize("version", ["v1", "v2"])
-def test_nginx_and_its_checks_get_the_proxy_header(make_cluster, version):
+@pytest.mark.long(unless=["v2", "default"])
+@pytest.mark.parametrize("version, in_kernel", [("v1", True), ("v2", True), ("v2", False)], ids=["v1", "v2", "default"])
+def test_nginx_and_its_checks_get_the_proxy_header(make_cluster, version, in_kernel):
     cluster = make_cluster(site())
     server = cluster["s1"]
     settings = server.directory / "nginx.conf"
@@ -205,10 +209,11 @@ def test_nginx_and_its_checks_get_the_proxy_header(make_cluster, version):
                         "http { access_log off; server { listen 80 proxy_protocol; return 200 $proxy_protocol_addr; } }\n")
     server.start("nginx", ["nginx", "-e", "stderr", "-c", settings])
     checks = 'checks = [{ kind = "http", interval = "500ms" }, { kind = "http", interval = "500ms", via = "service" }]'
-    director = master(cluster["d1"], router() + service("web", f"{VIP}:80", "10.0.0.11:80", f'proxy_protocol = "{version}"\n{checks}'))
+    header = f'proxy_protocol = "{version}"\n' + "proxy_protocol_in_kernel = true\n" * in_kernel
+    director = master(cluster["d1"], router() + service("web", f"{VIP}:80", "10.0.0.11:80", header + checks))
     director.wait_servers("web", {"10.0.0.11:80": "up"})
     assert cluster["c1"].run(["curl", "-sm", "20", f"http://{VIP}/"]).stdout == "192.0.2.200"
-    assert ("lvsd-proxy serves it" in director.screen()) != is_ours()
+    assert ("lvsd-proxy serves it" in director.screen()) != (is_ours() and in_kernel)
     assert not alerts(director), json.dumps(director.status()["daemon"]["concerns"])
 
 

@@ -154,7 +154,7 @@ def test_a_pair_has_one_writer_and_does_not_fail_back(make_site, method):
     assert says(session, b"one") and says(session, b"two")
     first.start().wait_routers("master", 60)
     site.wait_for_clients(3306, "s2").close()
-    if method == "proxy":  # its sessions end with the director
+    if method == "proxy" or (method == "fullnat" and not is_ours()):  # its sessions end with the director
         session = site.connect(3306, "s2")
     assert says(session, b"after the preemption")
     first.restart().wait_routers("master", 60)

@@ -35,12 +35,15 @@ bool detect_late_binding(LateBinding& late, const model::Config& config, bool ha
     return is_new;
 }
 
-// A lack of file descriptors must not look like another module, so only a change of the files leads to a request.
-void detect_module(FullNatFacts::Module& module) {
+// A lack of file descriptors must not look like another module, so a request that fails changes nothing of ours.
+void detect_module(FullNatFacts& facts) {
     using enum FullNatFacts::Module;
     const bool may_be_ours = ::access("/sys/module/ip_vs/version", F_OK) == 0;
-    if (::access("/proc/net/ip_vs", F_OK) != 0 || (may_be_ours && module == ours)) return;
-    module = may_be_ours && ipvs::has_full_nat() ? ours : stock;
+    if (::access("/proc/net/ip_vs", F_OK) != 0) return;
+    const auto version = may_be_ours ? ipvs::extension_version() : 0;
+    if (may_be_ours && version == 0 && facts.module == ours) return;
+    facts.module = version >= 2 ? ours : stock;
+    facts.has_idle_timeout = version >= 3;
 }
 
 // Asks for the servers without a path, and for a few of the others in turn.
@@ -81,7 +84,7 @@ bool has_ended(const Process& process) {
 bool read_host(HostFacts& facts, const model::Config& config, bool has_entries, ipvs::Sysctls& sysctls) {
     facts.forwards4 = forwards(Family::ipv4);
     facts.forwards6 = forwards(Family::ipv6);
-    detect_module(facts.full_nat.module);
+    detect_module(facts.full_nat);
     read_paths(facts.full_nat.paths, full_nat_servers(config),
                static_cast<std::size_t>(monotonic_now().time_since_epoch() / std::chrono::seconds(1)));
     return detect_late_binding(facts.late, config, has_entries, sysctls);
