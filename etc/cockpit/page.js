@@ -99,7 +99,7 @@ function confirm({question, details = "", fields = [], label = "", order}) {
 function remarksOn({stored, directors = [], notes = [], address, token}) {
     const lacksIt = each => each.arrived === false || (each.result ?? "applied") !== "applied";
     return [stored === false && "But lvsd could not store it: it ends when lvsd stops.", ...notes,
-        token && `Run this on the new director within 15 minutes. It works once:\nlvsctl cluster join ${address} ${token}`,
+        token && `Run this on the new director within 15 minutes:\nlvsctl cluster join ${address}\nIt asks for this token, which works once:\n${token}`,
         ...directors.filter(lacksIt).map(each => `${each.name} does not have it yet.`),
         ...directors.flatMap(each => (each.notes ?? []).map(note => `${each.name}: ${note}`))].filter(Boolean);
 }

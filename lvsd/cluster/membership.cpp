@@ -37,7 +37,9 @@ void Replica::read_members() {
     const auto generation =
         std::max({set.generation<Member>(), set.generation<RemovedMember>(), set.generation<NextKey>()});
     if (std::exchange(read_, generation) == generation) return;
-    next_keys_ = set.all<NextKey>();
+    const auto former_keys = std::exchange(next_keys_, set.all<NextKey>());
+    for (const auto& item : next_keys_)  // a rekey has begun on some member
+        if (!item.value.is_active && std::ranges::count(former_keys, item.id, &Item<NextKey>::id) == 0) tokens_.clear();
     removed_.clear();
     for (const auto& item : set.all<RemovedMember>())
         removed_.insert(item.value.id);
@@ -77,6 +79,7 @@ void Replica::remove(Time now, DirectorId member) {
 
 std::string Replica::invite(Time now) {
     if (key().empty()) new_key_ = random_text(kKeyBytes);
+    use_key();  // a change of the key ends only the tokens before this one
     if (tokens_.size() == kMaxTokens)
         tokens_.erase(std::ranges::min_element(tokens_, {}, [](const auto& token) { return token.second; }));
     auto token = random_text(kTokenBytes);
@@ -165,10 +168,13 @@ void Replica::update_key(Time now) {
     shared().add(now, NextKey{new_key_, secret_, true});
 }
 
-// Ends the connections of the former key. One that has not named its director yet may belong to a removed one.
+// Ends the tokens and connections of the former key. One that has not named its director yet may belong to a removed one.
 void Replica::use_key() {
     if (used_key_ == key()) return;
-    if (!std::exchange(used_key_, key()).empty()) ++key_generation_;
+    if (!std::exchange(used_key_, key()).empty()) {
+        ++key_generation_;
+        tokens_.clear();
+    }
     secret_ = key().empty() ? "" : secret_of(key());
     for (const auto& [id, connection] : std::map(connections_)) {
         const bool has_token = tokens_.contains(connection.secret) || (joining_ && joining_->connection == id);

@@ -2,6 +2,9 @@
 //
 // The commands that list and change the members of the cluster.
 #include <fmt/core.h>
+#include <unistd.h>
+
+#include <iostream>
 
 #include "lvsd/ctl/cells.hpp"
 #include "lvsd/ctl/change.hpp"
@@ -71,12 +74,13 @@ public:
         if (context.json) return report_json(*answer);
         const auto whole = json::parse(*answer);
         const Duration life = std::chrono::microseconds(whole.at("expires_us").to_number<std::int64_t>());
-        fmt::print(stderr,
-                   "Run this on the other director within {}. It works once, and gives that director the key:\n",
-                   to_string(life));
         const auto address = text_of(whole.at("address"));
-        return print(fmt::format("lvsctl cluster join {} {}\n",
-                                 address.starts_with('[') ? "'" + address + "'" : address, text_of(whole.at("token"))));
+        fmt::print(stderr,
+                   "Run this on the other director within {}:\n"
+                   "lvsctl cluster join {}\n"
+                   "It asks for this token, which works once and gives that director the key:\n",
+                   to_string(life), address.starts_with('[') ? "'" + address + "'" : address);
+        return print(text_of(whole.at("token")) + '\n');
     }
 
 private:
@@ -87,13 +91,26 @@ class JoinCluster : public Command {
 public:
     void declare(CLI::App& app) override {
         app.add_option("ADDRESS", address_, "of the director on which lvsctl cluster init has run")->required();
-        app.add_option("TOKEN", token_, "as lvsctl cluster init has printed it")->required();
+        app.allow_extras();  // for a better error, which does not repeat the token
+        app_ = &app;
         app.add_flag("--force", force_, "join even if this director loses virtual addresses or services");
         app.footer(
+            "It reads the token from standard input.\n"
             "The cluster's configuration replaces that of this director. lvsd keeps a copy of the former files.");
     }
     int run(const Context& context) override {
-        const auto answer = change_cluster(context, {"ClusterJoin", {address_, token_, force_}}, "the other director");
+        if (!app_->remaining().empty())
+            return report_failure(
+                "expected only ADDRESS and --force; the token goes to standard input, because every user can read "
+                "arguments. If you gave a token here, end it on the other director: lvsctl cluster rekey",
+                kUsage);
+        if (::isatty(STDIN_FILENO) != 0)
+            fmt::print(stderr, "The token from lvsctl cluster init on {}: ", printable(address_));
+        std::string token;
+        if (!(std::cin >> token))
+            return report_failure(
+                "expected a token on standard input; lvsctl cluster init on the other director prints one", kUsage);
+        const auto answer = change_cluster(context, {"ClusterJoin", {address_, token, force_}}, "the other director");
         if (!answer) return report_error(answer.error());
         if (context.json) return report_json(*answer);
         const auto whole = json::parse(*answer);
@@ -107,7 +124,8 @@ public:
     }
 
 private:
-    std::string address_, token_;
+    const CLI::App* app_ = nullptr;
+    std::string address_;
     bool force_ = false;
 };
 
@@ -144,7 +162,7 @@ struct Rekey : Command {
 
 constexpr std::array kCluster{
     CommandRow{"cluster", "list the members of the cluster, or change them", make_command<ListMembers>},
-    CommandRow{"cluster init", "make a cluster, and print the command with which a director joins it",
+    CommandRow{"cluster init", "make a cluster, and print the token with which a director joins it",
                make_command<Init>},
     CommandRow{"cluster join", "get the key, the configuration, the certificates and the overrides of a cluster",
                make_command<JoinCluster>},

@@ -281,9 +281,10 @@ std::optional<dbus::Answer> Director::answer_to(Time now, const AwaitJoin&, bool
     const auto& [via, connection, force, has_key, failure, refusal] = *replica_.joining();
     if (!refusal.empty()) return refuse("Guarded", refusal);
     if (failure == cluster::kWrongSecret)
-        return refuse("Refused", to_string(via) +
-                                     " does not take this token. A token works once and expires; run lvsctl "
-                                     "cluster init there for a new one");
+        return refuse("Refused",
+                      to_string(via) +
+                          " does not take this token. A token works once, expires, and ends with a rekey; run lvsctl "
+                          "cluster init there for a new one");
     if (!failure.empty())
         return refuse("Unreachable",
                       fmt::format("{}: {}; lvsd must run there with the key that lvsctl cluster init makes, "

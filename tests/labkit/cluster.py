@@ -130,9 +130,10 @@ class NodeHandle:
         return self.spec.address(version, link)
 
     def run(self, command, check: bool = True, timeout: float = 60.0, **options) -> subprocess.CompletedProcess:
+        stdin = subprocess.DEVNULL if options.get("input") is None else None
         with _visiting(self.namespace):
             done = subprocess.run([str(word) for word in command], text=True, timeout=timeout,
-                                  stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options)
+                                  stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options)
         if check and done.returncode != 0:
             words = " ".join(str(word) for word in command)
             raise AssertionError(f"{self.name}: {words}: status {done.returncode}\n{done.stdout}{done.stderr}")

@@ -149,9 +149,17 @@ class Member(Director):
         assert done.returncode == 1, done.stdout + done.stderr
         return done.stderr
 
-    def invitation(self) -> list[str]:
-        """The words after `lvsctl` of the line that `lvsctl cluster init` prints."""
-        return shlex.split(self.lvsctl("cluster", "init").stdout)[1:]
+    def invitation(self) -> tuple[str, str]:
+        """The address and the token that `lvsctl cluster init` prints."""
+        done = self.lvsctl("cluster", "init")
+        return shlex.split(re.search(r"cluster join (.*)", done.stderr)[1])[0], done.stdout
+
+    def join(self, invitation, *options, status=0) -> str:
+        """Returns all that `lvsctl cluster join` prints."""
+        address, token = invitation
+        done = self.node.run(["lvsctl", "--socket", self.socket, "cluster", "join", address, *options], check=False, input=token)
+        assert done.returncode == status, done.stdout + done.stderr
+        return done.stdout + done.stderr
 
     def connected(self) -> list[str]:
         return [each["name"] for each in self.json("cluster")["members"] if each["connected"]]
@@ -164,7 +172,7 @@ def make_members(nodes, config: str) -> list[Member]:
     """The first one has `config`; the others start without one, and join it."""
     members = [Member(node, config if index == 0 else "").start() for index, node in enumerate(nodes)]
     for member in members[1:]:
-        member.lvsctl(*members[0].invitation())
+        member.join(members[0].invitation())
     wait_connected(members)
     return members
 

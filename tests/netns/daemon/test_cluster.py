@@ -134,31 +134,49 @@ def test_a_token_gives_the_key_the_files_and_the_overrides_once(rig):
     first.lvsctl("disable", f"web/{S1}", "--reason", "before the cluster")
     second, third = Member(rig.cluster["d2"], "# my notes\n").start(), Member(rig.cluster["d3"], "").start()
     invitation = first.invitation()
-    assert invitation[:3] == ["cluster", "join", rig.cluster["d1"].address()]
-    assert "does not take this token" in second.refusal(*invitation[:3], "0" * 32)
-    joined = second.lvsctl(*invitation).stdout
+    assert invitation[0] == rig.cluster["d1"].address()
+    assert "does not take this token" in second.join((invitation[0], "0" * 32), status=1)
+    joined = second.join(invitation)
     assert Path(re.search(r"a copy is (\S+)", joined)[1]).read_text() == "# my notes\n"
     assert second.config.read_text() == first.config.read_text()
     assert (second.config.parent / "conf.d/web.toml").read_text() == config()
     assert server(second)["overrides"][0]["reason"] == "before the cluster"
     keys = [member.state / "cluster.key" for member in (first, second)]
     assert keys[0].read_text() == keys[1].read_text() and {key.stat().st_mode & 0o077 for key in keys} == {0}
-    assert "does not take this token" in third.refusal(*invitation)
+    assert "does not take this token" in third.join(invitation, status=1)
     assert not (third.state / "cluster.key").exists()
     first.lvsctl("enable", f"web/{S1}")
     assert_calm(first, second)
     assert re.search(r"d2 +\S+ +connected +d2 standby, ready", first.lvsctl("cluster").stdout)
 
 
+def test_a_token_is_no_argument(rig):
+    first, second = (Member(rig.cluster[name], "").start() for name in ("d1", "d2"))
+    address, token = first.invitation()
+    said = second.join((address, ""), token.strip(), status=2)
+    assert "lvsctl cluster rekey" in said and token.strip() not in said
+    assert "expected a token on standard input" in second.join((address, ""), status=2)
+
+
+def test_a_rekey_ends_the_tokens_of_all_members(rig):
+    first, second = make_members([rig.cluster["d1"], rig.cluster["d2"]], "")
+    third = Member(rig.cluster["d3"], "").start()
+    invitations = first.invitation(), second.invitation()
+    first.lvsctl("cluster", "rekey")
+    for invitation in invitations:
+        assert "does not take this token" in third.join(invitation, status=1)
+    third.join(second.invitation())
+
+
 def test_a_join_takes_no_address_away_and_no_name_twice(rig):
     serving, fresh = Member(rig.cluster["d1"], config()).start(), Member(rig.cluster["d2"], "").start()
     invitation = fresh.invitation()
     twin = Member(rig.cluster["d3"], 'cluster.name = "d2"').start()
-    assert "has a member called d2 already" in twin.refusal(*invitation, "--force")
-    assert f"this director would lose {VIP}" in serving.refusal(*invitation)
+    assert "has a member called d2 already" in twin.join(invitation, "--force", status=1)
+    assert f"this director would lose {VIP}" in serving.join(invitation, status=1)
     assert serving.config.read_text() == config() and not (serving.state / "cluster.key").exists()
     assert fresh.json("cluster")["members"] == []
-    serving.lvsctl(*invitation, "--force")
+    serving.join(invitation, "--force")
     assert serving.config.read_text() == ""
 
 
@@ -221,7 +239,7 @@ def test_a_removed_member_is_locked_out_and_no_session_ends(rig):
     third.lvsctl("disable", f"web/{S1}")
     assert overrides(first) == []
     wait_for(lambda: "lvsctl cluster init" in third.screen(), 20, "its status names the cure")
-    third.lvsctl(*second.invitation())
+    third.join(second.invitation())
     wait_connected([first, second, third])
     assert overrides(first) == overrides(third) == []
 

@@ -33,7 +33,7 @@ READS = {"status": "", "top": "", "services": "", "servers": "", "routers": "", 
          "config check": "lvsd.toml", "import": "table"}
 CHANGES = {"apply": "", "confirm": "", "rollback": "", "drain": SERVER, "undrain": SERVER, "enable": SERVER, "disable": SERVER,
            "maintenance": SERVER, "weight": f"{SERVER} 5", "server add": ADDED, "server remove": ADDED, "failover": "", "hold": "",
-           "release": "", "leave": "--force", "join": "", "switchover": "", "cluster init": "", "cluster join": "none token",
+           "release": "", "leave": "--force", "join": "", "switchover": "", "cluster init": "", "cluster join": "none",
            "cluster remove": "none", "cluster rekey": "", "config new": "new.toml", "reload": ""}
 WITHOUT_LVSD = {"version", "doctor", "config check", "config new", "import"}
 
@@ -55,7 +55,7 @@ def run(director, line, answers=""):
 
 
 def failure(director, line, status=1) -> str:
-    got, document = run(director, line)
+    got, document = run(director, line, "token" if line.startswith("cluster join") else "")
     assert got == status and document["changed"] is False, (line, got, document)
     return document["error"]
 
@@ -146,7 +146,7 @@ def test_a_repeated_command_changes_nothing(director):
 def test_a_repeated_command_changes_nothing_in_a_cluster(cluster, director):
     other = Member(cluster["d2"], "").start()
     invitation = director.json("cluster", "init")
-    assert invitation["changed"] and changed(other, f"cluster join {invitation['address']} {invitation['token']}")
+    assert invitation["changed"] and changed(other, f"cluster join {invitation['address']}", invitation["token"])
     wait_connected([director, other])
     assert_changes_once(director, f"drain {SERVER} --local", f"drain {SERVER}")
     assert not changed(other, f"drain {SERVER}")

@@ -114,7 +114,7 @@ def pair(make_cluster):
     cluster["s1"].serve("web", SERVER)
     certificate = self_signed(cluster["d1"].directory / "site.pem", "DNS:example.org")
     first, second = Member(cluster["d1"], CONFIG.replace("CERTIFICATE", str(certificate))).start(), Member(cluster["d2"], "").start()
-    second.lvsctl(*first.invitation())
+    second.join(first.invitation())
     wait_connected([first, second])
     first.wait_routers("master")
     first.wait_servers("web", {SERVER: "up", "10.77.0.11:9": "down"})

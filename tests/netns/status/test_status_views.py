@@ -206,7 +206,7 @@ def test_the_page_makes_a_cluster_applies_on_all_and_goes_back(pair):
     first.page.click('[data-action="invite"]')
     first.page.click("#confirm")
     first.page.shows("dialog", "lvsctl cluster join")
-    address, token = first.page.of("#details", "innerText").split()[-2:]
+    address, token = re.search(r"(?s)cluster join (\S+).*\s(\w{32})", first.page.of("#details", "innerText")).groups()
     first.page.click("#cancel")
     second.page.click('[data-action="join"]')
     second.page.type('[name="address"]', address)

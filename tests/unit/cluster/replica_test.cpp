@@ -60,6 +60,18 @@ TEST_F(ReplicaTest, ATokenExpiresAlsoOnAConnectionThatIsOpen) {
     EXPECT_FALSE(say(Hello{2, 7, "b", {}}));
 }
 
+TEST_F(ReplicaTest, ATokenEndsWithAKeyFromTheFileAndWithARekeyThatWaits) {
+    auto token = replica.invite(now);
+    replica.configure(now, {.name = "a", .key = "another key", .port = 8849});
+    step();
+    EXPECT_FALSE(greet(token));
+    token = replica.invite(now);
+    (void)replica.change_key(now);
+    step();
+    EXPECT_EQ(replica.key(), "another key");
+    EXPECT_FALSE(greet(token));
+}
+
 TEST_F(ReplicaTest, ItsOwnHelloIsNoMember) {
     EXPECT_FALSE(greet("the key", 1));
     EXPECT_TRUE(replica.members().empty());

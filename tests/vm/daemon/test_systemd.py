@@ -159,7 +159,7 @@ def test_the_files_of_an_apply_on_another_member_are_written_within_the_unit(ser
         run("lvsctl", "apply", "--force")
         lvsctl = ("lvsctl", "--socket", folder / "sock")
         token = wait_for(lambda: json.loads(run(*lvsctl, "cluster", "init", "--json").stdout)["token"], 30, "the other one runs")
-        run("lvsctl", "cluster", "join", "127.0.0.1:8850", token)
+        subprocess.run(["lvsctl", "cluster", "join", "--force", "127.0.0.1:8850"], input=token, text=True, timeout=60, check=True)
         (folder / "conf.d").mkdir()
         (folder / "conf.d/more.toml").write_text("global.garp_rate = 7\n")
         (folder / "lvsd.toml").write_text('include = ["conf.d/*.toml"]\ncluster.port = 8850\n')

@@ -139,8 +139,9 @@ class Reader:
                           for place in PRIVATE)
         lines = "\n".join(line for line in text.splitlines() if line not in ELSEWHERE)
         script = f"set -e\nexport PATH={node.directory}/bin:$PATH\nhostname {name}\n{binds}\n{lines}\n"
-        done = node.run(["unshare", "-mu", "--propagation", "private", "bash", "-c", script.replace("TOKEN", self.token)], check=check)
-        if printed := re.search(r"^lvsctl cluster join \S+ (\w+)$", done.stdout, re.MULTILINE):
+        done = node.run(["unshare", "-mu", "--propagation", "private", "bash", "-c", script], check=check,
+                        input=self.token if "cluster join" in text else None)
+        if printed := re.search(r"^([0-9a-f]{32})$", done.stdout, re.MULTILINE):
             self.token = printed[1]
         return done
 
