@@ -5,11 +5,13 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <variant>
 #include <vector>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/cluster/link_addresses.hpp"
 
 namespace lvs::cluster {
 
@@ -20,8 +22,9 @@ inline constexpr std::size_t kSecretSize = 32;
 inline constexpr std::size_t kMaxMessage = 256U << 20U;  // bytes
 
 struct LinkSettings {
-    std::uint16_t port = 0;            // TCP; 0: accept nothing
-    std::vector<std::string> secrets;  // another director may use any of these
+    std::uint16_t port = 0;                            // TCP; 0: accept nothing
+    std::vector<std::string> secrets;                  // another director may use any of these
+    std::shared_ptr<const ClientAddresses> clients{};  // not null for the driver; shared, because it can be large
     friend bool operator==(const LinkSettings&, const LinkSettings&) = default;
 };
 

@@ -111,6 +111,7 @@ void Director::derive_cluster(Time now) {
             add(std::move(command));
         is_due_ |= replica_.has_letters();
         ClusterSettings settings{.key = replica_.key(), .link = replica_.link(), .removed = replica_.removed()};
+        settings.link.clients = client_addresses_;
         settings.is_applying = is_applying();
         auto members = replica_.members();
         for (const auto& member : members)

@@ -25,22 +25,14 @@ std::optional<Endpoint> with_port(const std::string& text, std::uint16_t port) {
 }
 
 // The address at which a new director probably reaches this one.
-std::optional<IpAddress> best_address(const model::Config& config, const OwnAddresses& all) {
+std::optional<IpAddress> best_address(const model::Config& config, cluster::InterfaceAddresses usable) {
     const auto rank = [&config](const auto& each) {
-        const auto& [address, interface] = each;
+        const auto& [prefix, interface] = each;
         const bool has_router = std::ranges::count(config.routers, interface, &model::VirtualRouter::interface) != 0;
-        return std::tuple(interface != config.sync.interface, !has_router, address.family());
+        return std::tuple(interface != config.sync.interface, !has_router, prefix.address.family());
     };
-    auto usable = all;
-    std::erase_if(usable, [&config](const auto& each) {
-        bool is_virtual = false;
-        for (const auto& router : config.routers)
-            for (const auto* list : {&router.addresses, &router.excluded})
-                for (const auto& entry : *list)
-                    is_virtual |= entry.address == each.first;
-        return is_virtual || each.second == "lo" || each.first.is_link_local();
-    });
-    return usable.empty() ? std::nullopt : std::optional(std::ranges::min_element(usable, {}, rank)->first);
+    std::erase_if(usable, [](const auto& each) { return each.second == "lo" || each.first.address.is_link_local(); });
+    return usable.empty() ? std::nullopt : std::optional(std::ranges::min_element(usable, {}, rank)->first.address);
 }
 
 std::string absent_names(const std::vector<cluster::MemberStatus>& members) {
@@ -58,9 +50,13 @@ void Director::command_cluster(Time now, const Request& request) {
     const auto port = files_.cluster.port;
     if (!files_.cluster.channel) return refusal("`channel` of [cluster] is false, so this director is in no cluster");
     if (command.action == "init") {
-        const auto own = best_address(engine_.config(), request.addresses);
+        const auto listening = cluster::link_addresses(request.addresses, *client_addresses_);
+        const auto own = best_address(engine_.config(), listening);
         const auto via = with_port(command.target.empty() && own ? to_string(*own) : command.target, port);
         if (!via) return refusal("expected an address of this director that the new one can reach; give --address");
+        if (cluster::has_address(request.addresses, via->address) && !cluster::has_address(listening, via->address))
+            return refusal(to_string(via->address) +
+                           " is for clients, so the replication link does not listen on it; give another --address");
         const bool is_new = replica_.key().empty();
         const json::object answer{
             {"address", via->port == model::Cluster().port ? to_string(via->address) : to_string(*via)},

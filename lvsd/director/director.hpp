@@ -354,7 +354,8 @@ private:
     std::deque<Unstored> unstored_;
 
     cluster::Replica replica_{start_.id, start_.seed};
-    std::vector<cluster::MemberStatus> members_;  // as the status shows them
+    std::vector<cluster::MemberStatus> members_;                        // as the status shows them
+    std::shared_ptr<const cluster::ClientAddresses> client_addresses_;  // null until the first commit
     ServerOrders orders_{replica_, engine_, changes_};
     std::vector<cluster::Item<AddedServer>> added_;
     Additions additions_;

@@ -36,11 +36,10 @@ struct Files {
 enum class RequestId : std::uint64_t {};  // chosen by the caller of the director
 
 enum class Signal : std::uint8_t { reload, stop, restart };
-using OwnAddresses = std::vector<std::pair<IpAddress, std::string>>;  // with their interfaces
-struct Request {                                                      // gets exactly one Reply
+struct Request {  // gets exactly one Reply
     RequestId id{};
     dbus::Command command;
-    OwnAddresses addresses{};  // only for a command to the cluster
+    cluster::InterfaceAddresses addresses{};  // only for a command to the cluster
 };
 struct ConfigLoaded {  // answers ReadConfig
     config::Loaded loaded;

@@ -52,6 +52,21 @@ std::set<std::string> addresses_in(const model::Config& config) {
     return out;
 }
 
+cluster::ClientAddresses client_addresses_in(const model::Config& config) {
+    constexpr int kOwnerPriority = 255;
+    cluster::ClientAddresses out;
+    for (const auto& router : config.routers)
+        for (const auto* list : {&router.addresses, &router.excluded})
+            for (const auto& entry : *list)
+                (router.priority.value() == kOwnerPriority ? out.maybe_own : out.virtual_only).insert(entry.address);
+    for (const auto& service : config.services)
+        for (const auto& endpoint : addresses_of(service))
+            out.maybe_own.insert(endpoint.address);
+    for (const auto& peer : config.cluster.peers)
+        out.maybe_own.erase(*IpAddress::parse(peer));
+    return out;
+}
+
 // Whether the engine gets another configuration than the written one.
 bool depends_on_facts(const model::Config& config) {
     return std::ranges::any_of(config.services, depends_on_module) || !host_names_in(config).empty();
@@ -339,6 +354,7 @@ void Director::commit(Time now, Reload& reload) {
     is_handoff_new_ |= std::exchange(handoff_.held, held) != held;
     if (!candidate.is_same) {
         replica_.set_addresses(addresses_in(config));
+        client_addresses_ = std::make_shared<const cluster::ClientAddresses>(client_addresses_in(config));
         written_ = depends_on_facts(config) || !added_.empty() ? candidate.loaded.config : std::nullopt;
         configure_engine(now, std::move(*candidate.loaded.config));
     } else if (has_other_addresses || has_new_addresses_) {

@@ -2,9 +2,11 @@
 #include "lvsd/cluster/io/link_client.hpp"
 
 #include <fmt/core.h>
+#include <linux/rtnetlink.h>
 #include <net/if.h>
 
 #include "lvsd/runtime/fd_link.hpp"
+#include "lvsd/runtime/netlink.hpp"
 #include "lvsd/runtime/socket_address.hpp"
 #include "lvsd/runtime/socket_options.hpp"
 
@@ -13,16 +15,20 @@ namespace {
 
 constexpr std::size_t kLengthSize = sizeof(std::uint32_t);
 
-// One socket for both families, or for IPv4 on a machine without IPv6.
-Result<Fd> listen_on(std::uint16_t port) {
-    constexpr int kFlags = SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK;
-    Fd out(::socket(AF_INET6, kFlags, 0));
-    const auto address = socket_address({out ? *IpAddress::parse("::") : IpAddress(), port});
-    out ? (void)set_option(out.get(), IPPROTO_IPV6, IPV6_V6ONLY, 0) : out.reset(::socket(AF_INET, kFlags, 0));
+// IP_FREEBIND allows an IPv6 address that is still tentative.
+Result<Fd> listen_on(const Endpoint& endpoint, std::uint32_t scope) {
+    const auto address = socket_address(endpoint, scope);
+    Fd out(::socket(address.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     if (!out || !set_option(out.get(), SOL_SOCKET, SO_REUSEADDR, 1) ||
-        ::bind(out.get(), address.get(), address.size) != 0 || ::listen(out.get(), SOMAXCONN) != 0)
-        return fail_errno(errno, fmt::format("listen on TCP port {}", port));
+        !set_option(out.get(), IPPROTO_IP, IP_FREEBIND, 1) || ::bind(out.get(), address.get(), address.size) != 0 ||
+        ::listen(out.get(), SOMAXCONN) != 0)
+        return fail_errno(errno,
+                          fmt::format("listen on TCP port {} of {}", endpoint.port, to_string(endpoint.address)));
     return out;
+}
+
+std::uint32_t scope_of(const IpAddress& address, const std::string& interface) {
+    return address.is_v6() && address.is_link_local() ? ::if_nametoindex(interface.c_str()) : 0;
 }
 
 }  // namespace
@@ -46,7 +52,8 @@ void LinkClient::start() {
 
 void LinkClient::stop() {
     process_.reset();
-    listener_.reset();
+    listeners_.clear();
+    address_changes_.reset();
     retry_.cancel();
     settings_ = {};
     on_lost("the link is off");
@@ -54,26 +61,50 @@ void LinkClient::stop() {
 
 void LinkClient::reconcile(const LinkSettings& settings) {
     if (settings.port == 0) return stop();
-    if (std::exchange(settings_, settings).port != settings.port) listener_.reset();
+    settings_ = settings;
     start();
     listen();
 }
 
+// Waits for one change. listen() reads all addresses, so nobody reads the notifications.
+Result<void> LinkClient::watch_addresses() {
+    netlink::Socket socket;
+    if (auto opened = socket.open({.groups = {RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR}}); !opened) return opened;
+    address_changes_.emplace(loop_, socket.release().release());
+    address_changes_->async_wait(asio::posix::descriptor_base::wait_read, [this](error_code error) {
+        if (!error) listen_after(std::chrono::milliseconds(200));  // a failover changes many addresses
+    });
+    return {};
+}
+
+void LinkClient::listen_after(Duration pause) {
+    retry_.expires_after(pause);
+    retry_.async_wait([this](error_code error) {
+        if (!error) listen();
+    });
+}
+
 void LinkClient::listen() {
+    if (settings_.port == 0) return set_trouble("");
     std::string trouble;
-    if (!listener_ && settings_.port != 0) {
-        auto opened = listen_on(settings_.port);
-        opened ? void(listener_ = *std::move(opened)) : void(trouble = to_string(opened.error()));
+    if (const auto watched = watch_addresses(); !watched) trouble = to_string(watched.error());
+    auto former = std::exchange(listeners_, {});
+    for (const auto& [prefix, interface] : link_addresses(callbacks_.read_addresses(), *settings_.clients)) {
+        const std::pair place{Endpoint{prefix.address, settings_.port}, scope_of(prefix.address, interface)};
+        listeners_.insert(former.extract(place));
+        if (listeners_.contains(place)) continue;
+        if (auto opened = listen_on(place.first, place.second))
+            listeners_.emplace(place, *std::move(opened));
+        else
+            trouble = to_string(opened.error());
     }
-    std::vector<Fd> fds;
-    if (listener_) fds.push_back(copy_of(listener_));
-    send(wire::Accept{settings_.secrets}, std::move(fds));
-    if (!trouble.empty()) {
-        retry_.expires_after(std::chrono::seconds(1));
-        retry_.async_wait([this](error_code error) {
-            if (!error) listen();
-        });
+    send(wire::Accept{settings_.secrets});
+    for (const auto& [place, listener] : listeners_) {
+        std::vector<Fd> fds;
+        fds.push_back(copy_of(listener));
+        send(wire::Listen{}, std::move(fds));
     }
+    if (!trouble.empty()) listen_after(std::chrono::seconds(1));
     set_trouble(trouble);
 }
 
@@ -84,7 +115,7 @@ void LinkClient::send(const wire::ToLink& message, std::vector<Fd> fds) {
 
 void LinkClient::carry_out(LinkCommand command) {
     if (auto* dial = std::get_if<Dial>(&command)) {
-        const auto scope = dial->to.address.is_link_local() ? ::if_nametoindex(dial->interface.c_str()) : 0;
+        const auto scope = scope_of(dial->to.address, dial->interface);
         wire::Connect connect{dial->connection, dial->to, scope, std::move(dial->secret)};
         connections_[dial->connection];
         if (process_ && process_->is_ready()) return send(connect);

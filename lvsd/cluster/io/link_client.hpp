@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsd's end of lvsd-link: it runs the process while the link is needed, opens its listening socket, and cuts the byte
+// lvsd's end of lvsd-link: it runs the process while the link is needed, opens its listening sockets, and cuts the byte
 // streams into messages. A message is its length in four bytes and then its bytes. Thread: the loop.
 #pragma once
 
@@ -18,6 +18,7 @@ public:
     struct Callbacks {
         std::function<void(LinkEvent)> on_event;
         std::function<void()> on_change;  // trouble() has changed
+        std::function<InterfaceAddresses()> read_addresses;
     };
     LinkClient(asio::io_context& loop, std::string program, Callbacks callbacks);
 
@@ -29,6 +30,8 @@ public:
 private:
     void start();
     void listen();
+    void listen_after(Duration pause);
+    [[nodiscard]] Result<void> watch_addresses();
     void send(const wire::ToLink& message, std::vector<Fd> fds = {});
     [[nodiscard]] Result<void> on_message(std::span<const std::uint8_t> bytes);
     void on_piece(const Received& piece);
@@ -39,7 +42,8 @@ private:
     std::string program_;
     Callbacks callbacks_;
     LinkSettings settings_;
-    Fd listener_;
+    std::map<std::pair<Endpoint, std::uint32_t>, Fd> listeners_;  // a link-local address has the index of its interface
+    std::optional<asio::posix::stream_descriptor> address_changes_;
     std::optional<Supervisor> process_;
     std::vector<wire::Connect> waiting_;               // for the process to start
     std::map<ConnectionId, std::string> connections_;  // with the beginning of the next message

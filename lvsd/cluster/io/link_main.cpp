@@ -12,6 +12,7 @@
 #include <cstdio>
 #include <ctime>
 #include <map>
+#include <utility>
 
 #include "lvsd/cluster/io/link_tls.hpp"
 #include "lvsd/cluster/io/link_wire.hpp"
@@ -33,11 +34,6 @@ constexpr std::size_t kMaxStrangers = 64;                // accepted connections
 constexpr auto kConnectTimeout = 1s, kHandshakeTimeout = 10s, kHeartbeat = 1s;
 constexpr int kSilenceMs = 4000;  // then a connection without acknowledgments ends
 
-IpAddress unmapped(const IpAddress& address) {
-    const bool is_mapped = address.is_v6() && contains(*parse_prefix("::ffff:0:0/96"), address);
-    return is_mapped ? IpAddress::from_bytes(address.bytes().last(4)) : address;
-}
-
 class LinkProcess {
 public:
     Result<void> run() {
@@ -55,7 +51,9 @@ public:
             if (count != 1) continue;
             const auto tag = event.data.u64;
             if (tag == kLinkTag && !receive()) return {};
-            if (tag == kListenerTag) accept();
+            if (tag == kListenerTag)
+                for (const auto& listener : listeners_)
+                    accept(listener);
             if (connections_.contains(tag)) serve(tag);
         }
     }
@@ -94,10 +92,11 @@ private:
         if (!message) return false;
         if (auto* accept = std::get_if<wire::Accept>(&*message)) {
             tls_.set_secrets(std::move(accept->secrets));
-            if (listener_) watch(EPOLL_CTL_DEL, listener_.get(), kListenerTag, 0);  // lvsd may have a copy
-            listener_ = fds.empty() ? Fd() : std::move(fds.front());
-            if (listener_) watch(EPOLL_CTL_ADD, listener_.get(), kListenerTag, EPOLLIN);
+            for (const auto& listener : std::exchange(listeners_, {}))
+                watch(EPOLL_CTL_DEL, listener.get(), kListenerTag, 0);  // lvsd may have a copy
         }
+        if (std::holds_alternative<wire::Listen>(*message) && !fds.empty())
+            watch(EPOLL_CTL_ADD, listeners_.emplace_back(std::move(fds.front())).get(), kListenerTag, EPOLLIN);
         if (const auto* wanted = std::get_if<wire::Connect>(&*message)) connect(*wanted);
         if (const auto* close = std::get_if<Close>(&*message)) connections_.erase(close->connection);
         if (const auto* send = std::get_if<Send>(&*message);
@@ -128,15 +127,15 @@ private:
             {std::move(socket), wanted.to.address, Stage::connecting, now_ + kConnectTimeout, wanted.secret});
     }
 
-    void accept() {
+    void accept(const Fd& listener) {
         SocketAddress from{.size = sizeof(sockaddr_storage)};
-        Fd socket(::accept4(listener_.get(), reinterpret_cast<sockaddr*>(&from.storage), &from.size,
+        Fd socket(::accept4(listener.get(), reinterpret_cast<sockaddr*>(&from.storage), &from.size,
                             SOCK_NONBLOCK | SOCK_CLOEXEC));
         if (!socket) return;
         make_room();
         last_accepted_ += 2;
-        add(last_accepted_, {std::move(socket), unmapped(endpoint_of(from.storage).address), Stage::connecting,
-                             now_ + kHandshakeTimeout});
+        add(last_accepted_,
+            {std::move(socket), endpoint_of(from.storage).address, Stage::connecting, now_ + kHandshakeTimeout});
     }
 
     // The address with the most handshakes loses its oldest one, so that one host cannot keep the members out.
@@ -223,7 +222,8 @@ private:
         }
     }
 
-    Fd epoll_{::epoll_create1(EPOLL_CLOEXEC)}, listener_;
+    Fd epoll_{::epoll_create1(EPOLL_CLOEXEC)};
+    std::vector<Fd> listeners_;
     LinkTls tls_;
     std::map<ConnectionId, Connection> connections_;
     ConnectionId last_accepted_ = 0;

@@ -9,20 +9,21 @@
 
 namespace lvs::cluster::wire {
 
-inline constexpr std::uint32_t kVersion = 1;
+inline constexpr std::uint32_t kVersion = 2;
 inline constexpr std::size_t kMaxPiece = 60'000;
 inline constexpr std::size_t kMaxDatagram = kMaxPiece + 1024;
 
-struct Accept {  // the listening socket comes with it, unless there is none
+struct Accept {  // closes the listening sockets
     std::vector<std::string> secrets;
 };
+struct Listen {};  // one more listening socket comes with it
 struct Connect {
     ConnectionId connection = 0;
     Endpoint to;
     std::uint32_t interface = 0;  // its index
     std::string secret;
 };
-using ToLink = std::variant<Accept, Connect, Send, Close>;
+using ToLink = std::variant<Accept, Connect, Send, Close, Listen>;
 
 struct Alive {  // the first message, and then once a second
     std::uint32_t version = kVersion;

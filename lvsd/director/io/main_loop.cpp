@@ -37,13 +37,6 @@ std::string random_seed() {
     return out;
 }
 
-OwnAddresses own_addresses() {
-    OwnAddresses out;
-    for (auto& [prefix, interface] : preflight::read_addresses())
-        out.emplace_back(prefix.address, std::move(interface));
-    return out;
-}
-
 bool has_other_member(const state::Cluster& cluster) {
     return !cluster.channel || std::ranges::any_of(cluster.peers, [](const state::Peer& peer) {
         return peer.state == state::PeerState::present && peer.membership == to_string(peers::Membership::joined) &&
@@ -91,7 +84,8 @@ MainLoop::MainLoop(asio::io_context& loop, const Options& options)
       exports_(loop, emitter()),
       warden_(loop, {.emit = emitter(), .on_lapse = [this] { exports_.repair(); }, .on_ready = observer()}),
       peer_channel_(loop, options.state_dir, options.name, {.emit = emitter(), .on_change = observer()}),
-      link_(loop, options.link_path, {.on_event = handler(), .on_change = observer()}),
+      link_(loop, options.link_path,
+            {.on_event = handler(), .on_change = observer(), .read_addresses = preflight::read_addresses}),
       config_file_watch_(loop, options.config_path,
                          [this](const OnDisk& found) {
                              readings_.daemon.config.changed = found.changed;
@@ -148,7 +142,8 @@ Result<void> MainLoop::open_bus(const model::Config& config) {
     bus_->on_command([this](const dbus::Command& command, dbus::Reply reply) {
         const RequestId id{++requests_};
         callers_.emplace(id, std::move(reply));
-        handle(Request{id, command, command.verb == dbus::Command::Verb::cluster ? own_addresses() : OwnAddresses()});
+        const bool needs_addresses = command.verb == dbus::Command::Verb::cluster;
+        handle(Request{id, command, needs_addresses ? preflight::read_addresses() : cluster::InterfaceAddresses()});
     });
     if (auto listening = bus_->listen(options_.socket_path); !listening) return listening;
     state::Snapshot first;  // a D-Bus connection keeps the set of properties that it started with

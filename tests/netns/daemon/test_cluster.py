@@ -285,6 +285,24 @@ def test_a_stranger_reads_and_changes_nothing(rig):
     assert first.children("lvsd-link") == [link]
 
 
+def test_the_link_listens_on_no_virtual_address(rig):
+    routed, later = "203.0.113.1", "203.0.113.2"
+    first, _ = rig.members(text=config(more=f'[virtual_service.routed]\naddress = "{routed}:80"\nroutes = [{{ respond = 200 }}]\n'))
+
+    def listens(address):
+        with first.node.in_namespace(socket.socket) as probe:
+            return probe.connect_ex((address, PORT)) == 0
+
+    for address in (routed, later):
+        first.node.run(["ip", "address", "add", address, "dev", "lo"])
+    wait_for(lambda: listens(later), 20, "it listens on a new address of the director")
+    assert [listens(each) for each in (first.node.address(), VIP, routed)] == [True, False, False]
+    assert "is for clients" in first.refusal("cluster", "init", "--address", VIP)
+    first.config.write_text(first.config.read_text().replace(routed, later))
+    first.lvsctl("apply", "--force")
+    wait_for(lambda: not listens(later), 20, "it leaves an address that has become a virtual one")
+
+
 def test_only_root_gets_a_token(rig):
     first = Member(rig.cluster["d1"], "").start()
     first.socket.parent.chmod(0o755)

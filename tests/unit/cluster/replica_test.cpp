@@ -8,6 +8,18 @@ namespace {
 
 using namespace std::chrono_literals;
 
+TEST(LinkAddresses, TheAddressOfAServiceCountsOnlyIfTheDirectorHasNoOther) {
+    const auto service = *IpAddress::parse("192.0.2.2");
+    const auto listens = [&service](std::uint8_t length, const char* interface, const char* other_interface) {
+        const InterfaceAddresses all{{{service, length}, interface}, {*parse_prefix("10.0.0.1/24"), other_interface}};
+        return has_address(link_addresses(all, {{}, {service}}), service);
+    };
+    EXPECT_TRUE(listens(24, "eth0", "eth1"));
+    EXPECT_TRUE(listens(32, "eth0", "lo"));
+    EXPECT_FALSE(listens(24, "eth0:1", "eth0"));
+    EXPECT_FALSE(listens(32, "dummy0", "eth0"));
+}
+
 // The test plays the other director.
 class ReplicaTest : public ::testing::Test {
 protected:
