@@ -182,7 +182,7 @@ int run(const Arguments& arguments) {
     if (!arguments.print_interface.empty()) return print_interface(arguments.print_interface);
     if (arguments.clean_up) return lvs::director::clean_up(arguments.options);
     if (arguments.exabgp != 0) return lvs::announce::run_exabgp(arguments.exabgp);
-    auto loaded = lvs::director::load(arguments.options.config_path, arguments.options.name);
+    auto loaded = lvs::director::load_at_start(arguments.options);
     if (!arguments.run_check.server.empty()) {
         if (loaded.config) return lvs::director::run_check(arguments.options, *loaded.config, arguments.run_check);
         print_diagnostics(loaded);

@@ -23,4 +23,15 @@ std::optional<std::string> from_hex(std::string_view text) {
     return out;
 }
 
+std::string with_checksum(const std::string& bytes) {
+    return encode(hash_of(bytes)) + bytes;
+}
+
+std::optional<std::string_view> without_checksum(std::string_view text) {
+    const auto checksum = decode<std::uint64_t>(text);
+    if (!checksum) return std::nullopt;
+    text.remove_prefix(sizeof *checksum);
+    return hash_of(text) == *checksum ? std::optional(text) : std::nullopt;
+}
+
 }  // namespace lvs::cluster

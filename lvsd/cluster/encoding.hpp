@@ -39,6 +39,10 @@ inline constexpr Duration kLongestSpan{std::int64_t{1} << 61U};
 [[nodiscard]] std::string to_hex(std::string_view bytes);
 [[nodiscard]] std::optional<std::string> from_hex(std::string_view text);
 
+// For files: a checksum and then the bytes, and the reverse. Absent: the text is damaged.
+[[nodiscard]] std::string with_checksum(const std::string& bytes);
+[[nodiscard]] std::optional<std::string_view> without_checksum(std::string_view text);
+
 struct Rules {
     using Count = std::uint32_t;
 

@@ -116,6 +116,8 @@ void History::update(Time now, ReplicatedSet& set, DirectorId self) {
         if (const auto entry = std::ranges::find(entries_, confirmation.revision, id_of); entry != entries_.end())
             if (std::exchange(entry->revision.confirm_within, {}) != Duration{}) ++generation_;
     set.erase_if<DueRevision>([&](const auto& due) {
+        const auto awaits_blob = [&due](const auto& item) { return item.value.id == due.value.revision && !item.blob; };
+        if (std::ranges::any_of(revisions, awaits_blob)) return false;
         return due.value.director == self && (is_written(now) || head(now)->revision.id != due.value.revision);
     });
     const auto open = set.all<DueRevision>();

@@ -202,8 +202,10 @@ std::vector<LinkCommand> Replica::flush(Time now) {
         };
         for (const auto topic : kTopics) {
             const auto generation = set(topic).generation();
-            if (std::exchange(peer.sent.at(static_cast<std::size_t>(topic)), generation) == generation) continue;
-            send(Update{topic, set(topic).state(now, peer.seen.of(topic))});
+            const auto sent = std::exchange(peer.sent.at(static_cast<std::size_t>(topic)), generation);
+            if (sent == generation) continue;
+            // The first state is complete, because the member may have lost a blob that it has seen.
+            send(Update{topic, set(topic).state(now, sent ? peer.seen.of(topic) : Version())});
         }
         if (std::exchange(peer.sent_stored, stored_) != stored_) send(Saved{stored_});
         for (const auto& letter : outbox_)

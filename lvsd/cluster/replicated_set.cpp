@@ -55,6 +55,11 @@ bool ReplicatedSet::merge(Time now, const SetState& other) {
         return is_erased;
     });
     for (const auto& [id, payload] : other.items) {
+        if (const auto own = entries_.find(id);
+            own != entries_.end() && !own->second.blob && payload && payload->blob) {
+            own->second.blob = payload->blob;  // its file was damaged
+            note(own->second.kind);
+        }
         if (covers(seen_, id)) continue;
         entries_.emplace(id, Entry{payload->kind, now - payload->age, payload->value, payload->blob});
         note(payload->kind);

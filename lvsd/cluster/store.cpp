@@ -47,33 +47,31 @@ StoreFiles print_store(const Store& store, std::int64_t wall_offset_ns) {
         index.history.push_back({encode(revision), age_at(store.taken, applied), files});
     StoreFiles out;
     each_blob(index, [&out](const Blob& blob) { out.blobs.emplace(blob->hash, blob); });
-    const auto body = encode<Index, IndexRules>(index);
-    out.index = std::string(kMagic) + encode(hash_of(body)) + body;
+    out.index = std::string(kMagic) + with_checksum(encode<Index, IndexRules>(index));
     return out;
 }
 
 std::optional<Store> parse_store(std::string_view text, const ReadBlob& read_blob, Time now,
                                  std::int64_t wall_offset_ns) {
-    constexpr std::size_t kHeader = kMagic.size() + sizeof(std::uint64_t);
-    if (text.size() < kHeader || !text.starts_with(kMagic)) return std::nullopt;
-    if (decode<std::uint64_t>(text.substr(kMagic.size())) != hash_of(text.substr(kHeader))) return std::nullopt;
-    auto index = decode<Index, IndexRules>(text.substr(kHeader));
+    const auto body = text.starts_with(kMagic) ? without_checksum(text.substr(kMagic.size())) : std::nullopt;
+    auto index = body ? decode<Index, IndexRules>(*body) : std::nullopt;
     if (!index) return std::nullopt;
-    bool is_whole = true;
     std::map<std::uint64_t, Blob> blobs;
     each_blob(*index, [&](Blob& blob) {
         auto& known = blobs[blob->hash];
         if (!known) known = make_blob(read_blob(blob->hash));
-        is_whole &= known->hash == blob->hash;
-        blob = known;
+        blob = known->hash == blob->hash ? known : nullptr;
     });
     Store out{std::min(now, Time(index->taken - Duration(wall_offset_ns))), std::move(index->shared), {}, index->disk};
     for (const auto& entry : index->history) {
         auto revision = decode<Revision>(entry.revision);
-        if (!revision || !entry.files) return std::nullopt;
-        out.history.push_back({*std::move(revision), out.taken - entry.age, entry.files});
+        if (!revision) return std::nullopt;
+        if (entry.files)
+            out.history.push_back({*std::move(revision), out.taken - entry.age, entry.files});
+        else if (revision->id == out.disk.revision)
+            out.disk = {};  // so the files on the disk count, and no older entry replaces them
     }
-    return is_whole ? std::optional(std::move(out)) : std::nullopt;
+    return out;
 }
 
 }  // namespace lvs::cluster

@@ -28,7 +28,8 @@ struct StoreFiles {
 
 // The text of the blob with this hash; empty if there is none.
 using ReadBlob = std::function<std::string(std::uint64_t hash)>;
-// Absent: the index or one of its blobs is damaged. No time in the result is after `now`.
+// Absent: the index is damaged. A damaged blob costs its entry of the history. An item stays without its blob, because the
+// other members would take its absence for an erasure; they send the blob again. No time in the result is after `now`.
 [[nodiscard]] std::optional<Store> parse_store(std::string_view index, const ReadBlob& read_blob, Time now,
                                                std::int64_t wall_offset_ns);
 

@@ -20,9 +20,7 @@ void Director::restore_cluster(Time now) {
     added_ = replica_.overrides().all<AddedServer>();
     handed_off_ = replica_.overrides().generation();
     cluster_store_.derived = {replica_.shared().generation(), history_.generation()};
-    if (!start_.store_damage.empty())
-        emit(now, events::daemon_event(ev::override_lost, Level::error,
-                                       start_.store_damage + "; the history of configurations begins anew"));
+    if (!start_.store_damage.empty()) cluster_store_.retry = now;  // writes the missing files
 }
 
 void Director::configure_replica(Time now) {

@@ -36,8 +36,9 @@ Director::Director(Time now, Start start)
     retiring_ = handoff_.owned;
     is_handoff_new_ = !start_.former.is_stored;
     store_ = {.written = handoff_.serial, .answered = handoff_.serial};
-    if (start_.former.damage.empty()) return;
-    store_.damage = start_.former.damage;
+    for (const auto& damage : {start_.former.damage, start_.store_damage})
+        if (!damage.empty()) store_.damage += (store_.damage.empty() ? "" : "; ") + damage;
+    if (store_.damage.empty()) return;
     store_.damage_ends = now + kDamageAlert;
     emit(now, events::daemon_event(ev::override_lost, Level::error, store_.damage + "; lvsd uses the rest"));
 }

@@ -62,7 +62,7 @@ struct Start {
     std::string seed{};      // 32 random bytes
     std::string tls_seed{};  // 32 others, which Tls takes away
     cluster::Store store{};
-    std::string store_damage{};  // why `store` is empty; empty: it is whole
+    std::string store_damage{};  // what `store` lacks; empty: it is whole
 };
 
 class Director {

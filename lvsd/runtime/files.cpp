@@ -40,6 +40,11 @@ Result<std::string> read_file(const std::string& path) {
     }
 }
 
+void sync_directory_of(const std::string& path) {
+    if (const Fd directory = open_without_waiting(path.substr(0, path.rfind('/') + 1) + '.'))
+        (void)::fsync(directory.get());
+}
+
 Result<void> write_file_atomically(const std::string& path, std::string_view content, unsigned mode) {
     const auto sibling = path + ".new";
     const Fd fd(::open(sibling.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode));
@@ -48,7 +53,10 @@ Result<void> write_file_atomically(const std::string& path, std::string_view con
     if (outcome && ::fsync(fd.get()) != 0) outcome = fail_errno(errno, fmt::format("sync {}", sibling));
     if (outcome && ::rename(sibling.c_str(), path.c_str()) != 0)
         outcome = fail_errno(errno, fmt::format("rename {} to {}", sibling, path));
-    if (!outcome) ::unlink(sibling.c_str());
+    if (outcome)
+        sync_directory_of(path);
+    else
+        ::unlink(sibling.c_str());
     return outcome;
 }
 

@@ -59,7 +59,9 @@ void use_journal_log();
 [[nodiscard]] Fd open_without_waiting(const std::string& path);
 // At most `most` bytes, by one read. Empty after an error.
 [[nodiscard]] std::string beginning_of(const Fd& file, std::size_t most);
-// Writes a sibling file, syncs it, renames it over `path`. A full disk leaves the old content.
+// Makes the creation, renaming or removal of this file outlive a loss of power, if its file system can.
+void sync_directory_of(const std::string& path);
+// Writes a sibling file, syncs it, renames it over `path`, syncs the directory. A full disk leaves the old content.
 [[nodiscard]] Result<void> write_file_atomically(const std::string& path, std::string_view content,
                                                  unsigned mode = 0644);
 

@@ -173,8 +173,8 @@ public:
             add(kStateFile, {}, "lvsd cannot store its state, so a reboot would lose overrides and holds",
                 troubles.unstored, "df /var/lib/lvsd  # or the directory of --state-dir");
         if (!troubles.damage.empty())
-            add(kStateFile, {}, "the stored state was damaged, so overrides or holds may be lost", troubles.damage,
-                "lvsctl servers; lvsctl routers  # check them, then: systemctl reload lvsd");
+            add(kStateFile, {}, "the stored state was damaged, so a part of it may be lost", troubles.damage,
+                "lvsctl servers; lvsctl routers; lvsctl certificates  # check them, then: systemctl reload lvsd");
         std::stable_partition(out_.begin(), out_.end(), [](const Alert& each) { return each.is_urgent; });
         return std::move(out_);
     }

@@ -38,6 +38,9 @@ struct FileChange {
     std::string path;
     const Bundle::File* next = nullptr;  // null: the file must go
     std::optional<std::string> former;
+    [[nodiscard]] bool is_among(std::span<const std::uint64_t> texts) const {
+        return next != nullptr && std::ranges::count(texts, hash_of(next->text)) != 0;
+    }
     [[nodiscard]] bool loses_edit(std::span<const std::uint64_t> known) const {
         return former && std::ranges::count(known, hash_of(*former)) == 0;
     }
@@ -96,9 +99,11 @@ public:
     }
 
     Result<void> commit() const {
-        for (const auto& [hidden, place] : files_)
-            if (!place.empty() && ::rename(hidden.c_str(), place.c_str()) != 0)
-                return fail_errno(errno, "replace " + place.string());
+        for (const auto& [hidden, place] : files_) {
+            if (place.empty()) continue;
+            if (::rename(hidden.c_str(), place.c_str()) != 0) return fail_errno(errno, "replace " + place.string());
+            sync_directory_of(place);
+        }
         return {};
     }
 
@@ -108,6 +113,7 @@ private:
         make_folder(path.parent_path(), mode);
         if (::mkdir(path.c_str(), mode) != 0) return;
         ::chmod(path.c_str(), mode);
+        sync_directory_of(path);
         folders_.push_back(path);
     }
 
@@ -123,6 +129,57 @@ Result<std::string> save_copy(const FileChange& change, const std::string& copie
         return std::unexpected(written.error());
     return fmt::format("{} had a text of its own, and was {}; a copy is {}", change.path,
                        change.next != nullptr ? "replaced" : "removed", copy);
+}
+
+struct Journal {
+    std::string main;
+    Bundle bundle;
+    std::vector<std::uint64_t> restricted;
+    std::map<std::string, std::optional<std::string>> former{};  // by path: the texts that change; absent: a new file
+};
+
+std::string journal_path(const std::string& state_dir) {
+    return state_dir + "/journal";
+}
+
+// A full state directory must not stop a rollback, so a failure is no error.
+void write_journal(Journal journal, const std::vector<FileChange>& changes, const std::string& state_dir) {
+    for (const auto& change : changes)
+        journal.former.emplace(change.path, change.former);
+    (void)write_file_atomically(journal_path(state_dir), with_checksum(encode(journal)), 0600);
+}
+
+// Its bundle gets the edits since the crash. Absent: there is none, or the write has not changed a file.
+std::optional<Journal> read_journal(const std::string& main, const std::string& state_dir) {
+    const auto text = read_file(journal_path(state_dir)).value_or("");
+    auto out = decode<Journal>(without_checksum(text).value_or(""));
+    if (!out || out->main != main) return std::nullopt;
+    auto files = out->bundle.files;
+    auto done = out->former;
+    for (const auto& change : changes_of(out->bundle, main)) {
+        if (const auto open = done.extract(change.path); open && open.mapped() == change.former) continue;
+        std::erase_if(files, [&](const auto& file) { return path_in(main, file.name) == change.path; });
+        const auto name = change.path.starts_with('/') ? change.path : change.path.substr(folder_of(main).size());
+        if (change.former) files.push_back({name, *change.former});
+    }
+    if (done.empty()) return std::nullopt;
+    out->bundle.files = std::move(files);
+    return out;
+}
+
+// Moves the staged files into their places, and removes the others.
+Result<void> commit_changes(const Staging& staging, const std::vector<FileChange>& changes) {
+    if (auto done = staging.commit(); !done) return done;
+    for (const auto& change : changes) {
+        if (change.next != nullptr) continue;
+        if (::unlink(change.path.c_str()) != 0 && errno != ENOENT) return fail_errno(errno, "remove " + change.path);
+        sync_directory_of(change.path);
+    }
+    return {};
+}
+
+void remove_journal(const std::string& state_dir) {
+    if (::unlink(journal_path(state_dir).c_str()) == 0) sync_directory_of(journal_path(state_dir));
 }
 
 }  // namespace
@@ -163,25 +220,40 @@ DiskChange compare_files(const Bundle& bundle, const std::string& main, std::spa
 }
 
 Result<std::vector<std::string>> install_files(const Bundle& bundle, const std::string& main,
-                                               std::span<const std::uint64_t> known, const std::string& copies,
+                                               std::span<const std::uint64_t> known, const std::string& state_dir,
                                                std::span<const std::uint64_t> restricted) {
     const auto changes = changes_of(bundle, main);
     std::vector<std::string> notes;
     Staging staging;
     for (const auto& change : changes) {
-        const bool is_secret =
-            change.next != nullptr && std::ranges::count(restricted, hash_of(change.next->text)) != 0;
-        if (auto added = staging.add(change, main, is_secret); !added) return std::unexpected(added.error());
+        if (auto added = staging.add(change, main, change.is_among(restricted)); !added)
+            return std::unexpected(added.error());
         if (!change.loses_edit(known)) continue;
-        auto note = save_copy(change, copies);
+        auto note = save_copy(change, state_dir + "/replaced");
         if (!note) return std::unexpected(note.error());
         notes.push_back(*std::move(note));
     }
-    if (auto done = staging.commit(); !done) return std::unexpected(done.error());
-    for (const auto& change : changes)
-        if (change.next == nullptr && ::unlink(change.path.c_str()) != 0 && errno != ENOENT)
-            return fail_errno(errno, "remove " + change.path);
+    if (changes.size() > 1) write_journal({main, bundle, {restricted.begin(), restricted.end()}}, changes, state_dir);
+    if (auto done = commit_changes(staging, changes); !done) return std::unexpected(done.error());
+    remove_journal(state_dir);
     return notes;
+}
+
+std::optional<config::Texts> unfinished_texts(const std::string& main, const std::string& state_dir) {
+    const auto journal = read_journal(main, state_dir);
+    return journal ? std::optional(texts_of(journal->bundle, main)) : std::nullopt;
+}
+
+Result<void> finish_install(const std::string& main, const std::string& state_dir) {
+    if (const auto journal = read_journal(main, state_dir)) {
+        const auto changes = changes_of(journal->bundle, main);
+        Staging staging;
+        for (const auto& change : changes)
+            if (auto added = staging.add(change, main, change.is_among(journal->restricted)); !added) return added;
+        if (auto done = commit_changes(staging, changes); !done) return done;
+    }
+    remove_journal(state_dir);
+    return {};
 }
 
 }  // namespace lvs::cluster

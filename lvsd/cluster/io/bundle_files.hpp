@@ -20,11 +20,17 @@ namespace lvs::cluster {
 [[nodiscard]] DiskChange compare_files(const Bundle& bundle, const std::string& main,
                                        std::span<const std::uint64_t> known);
 // Writes the files that differ, and removes the included ones that the bundle lacks. It first copies each text that is
-// not known to the directory `copies`, and returns a sentence for it. No file changes until all are on the disk.
-// No text of `restricted` becomes readable by everybody.
+// not known to `replaced` in the state directory, and returns a sentence for it. No file changes until all are on the disk.
+// No text of `restricted` becomes readable by everybody. While it changes several files, the state directory has a
+// journal with all of them.
 [[nodiscard]] Result<std::vector<std::string>> install_files(const Bundle& bundle, const std::string& main,
                                                              std::span<const std::uint64_t> known,
-                                                             const std::string& copies,
+                                                             const std::string& state_dir,
                                                              std::span<const std::uint64_t> restricted = {});
+
+// If a crash has left some files of install_files() old and others new: the texts after finish_install(). It changes nothing.
+[[nodiscard]] std::optional<config::Texts> unfinished_texts(const std::string& main, const std::string& state_dir);
+// Completes such a write, if there is one. A file that somebody has edited since then stays.
+[[nodiscard]] Result<void> finish_install(const std::string& main, const std::string& state_dir);
 
 }  // namespace lvs::cluster

@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 #include <sys/stat.h>
 
+#include <cstdlib>
 #include <filesystem>
 #include <set>
 
@@ -12,27 +13,53 @@
 namespace lvs::cluster {
 namespace {
 
+constexpr std::array kIndexes{"index", "index.copy"};
+
 std::string blob_name(std::uint64_t hash) {
     return fmt::format("{:016x}", hash);
 }
 
+std::set<std::string> names_in(const std::string& directory) {
+    std::set<std::string> out;
+    std::error_code error;
+    for (std::filesystem::directory_iterator each(directory, error), end; !error && each != end; each.increment(error))
+        out.insert(each->path().filename());
+    return out;
+}
+
 }  // namespace
 
-Result<Store> read_store(const std::string& state_dir) {
+StoreRead read_store(const std::string& state_dir, const Blob& spare) {
     const auto directory = state_dir + "/cluster/";
-    const auto index = read_file(directory + "index");
-    if (!index && (index.error().code == std::errc::no_such_file_or_directory ||
-                   index.error().code == std::errc::not_a_directory))
-        return Store{};
-    if (!index) return std::unexpected(index.error());
-    const auto read_blob = [&directory](std::uint64_t hash) {
+    StoreRead out;
+    const auto read_blob = [&](std::uint64_t hash) {
         auto text = read_file(directory + blob_name(hash)).value_or("");
-        if (hash_of(text) != hash) std::remove((directory + blob_name(hash)).c_str());  // so that it is written again
-        return text;
+        if (hash_of(text) != hash) out.damaged.insert(directory + blob_name(hash));
+        return spare && spare->hash == hash ? spare->text : text;
     };
-    auto store = parse_store(*index, read_blob, monotonic_now(), wall_offset_ns());
-    if (!store) return fail(std::errc::bad_message, "read " + directory + "index");
-    return *std::move(store);
+    for (const auto* name : kIndexes) {
+        if (auto store =
+                parse_store(read_file(directory + name).value_or(""), read_blob, monotonic_now(), wall_offset_ns())) {
+            out.store = *std::move(store);
+            return out;
+        }
+        out.damaged.insert(directory + name);
+    }
+    out.damaged.clear();
+    for (const auto& name : names_in(directory))
+        out.damaged.insert(directory + name);
+    return out;
+}
+
+std::string set_aside(const std::string& state_dir, const std::set<std::string>& damaged) {
+    if (damaged.empty()) return {};
+    const auto what = fmt::format("{}{} cannot be used", *damaged.rbegin(),
+                                  damaged.size() > 1 ? fmt::format(" and {} more files", damaged.size() - 1) : "");
+    auto directory = state_dir + "/damaged-XXXXXX";
+    if (::mkdtemp(directory.data()) == nullptr) return what;
+    for (const auto& path : damaged)
+        std::rename(path.c_str(), (directory + path.substr(path.rfind('/'))).c_str());
+    return fmt::format("{} (moved to {})", what, directory);
 }
 
 Result<void> write_store(const std::string& state_dir, const Store& store) {
@@ -40,16 +67,15 @@ Result<void> write_store(const std::string& state_dir, const Store& store) {
     const auto [index, blobs] = print_store(store, wall_offset_ns());
     ::mkdir(state_dir.c_str(), 0755);  // if these fail, the first write says why
     ::mkdir(directory.c_str(), 0700);
-    std::set<std::string> unused;
-    std::error_code error;
-    for (std::filesystem::directory_iterator each(directory, error), end; !error && each != end; each.increment(error))
-        unused.insert(each->path().filename());
+    auto unused = names_in(directory);
     for (const auto& [hash, blob] : blobs)
         if (unused.erase(blob_name(hash)) == 0)
             if (auto written = write_file_atomically(directory + blob_name(hash), blob->text, 0600); !written)
                 return written;
-    if (auto written = write_file_atomically(directory + "index", index, 0600); !written) return written;
-    unused.erase("index");
+    for (const auto* name : kIndexes) {
+        if (auto written = write_file_atomically(directory + name, index, 0600); !written) return written;
+        unused.erase(name);
+    }
     for (const auto& name : unused)
         std::remove((directory + name).c_str());
     return {};

@@ -1,15 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The files of store.hpp in the directory `cluster` of the state directory. Only lvsd's user may enter it, because it has
-// private keys. Both functions block.
+// private keys. The index exists twice, because no blob is usable without it. The functions block.
 #pragma once
+
+#include <set>
 
 #include "lvsd/cluster/store.hpp"
 
 namespace lvs::cluster {
 
-// An empty store if there is none.
-[[nodiscard]] Result<Store> read_store(const std::string& state_dir);
+struct StoreRead {
+    Store store{};                    // all that is intact; empty if there is none
+    std::set<std::string> damaged{};  // the paths of the files that are missing or unusable
+};
+// It changes no file. `spare` may be null; it takes the place of a damaged file with the same hash.
+[[nodiscard]] StoreRead read_store(const std::string& state_dir, const Blob& spare = nullptr);
+// Moves damaged files into a new directory beside `cluster`, where write_store() does not remove them. Returns a sentence
+// for the operator; empty: there are none.
+[[nodiscard]] std::string set_aside(const std::string& state_dir, const std::set<std::string>& damaged);
 // The new blobs come first and the index last, so a crash leaves the old store or the new one.
 [[nodiscard]] Result<void> write_store(const std::string& state_dir, const Store& store);
 

@@ -12,6 +12,7 @@
 #include "ipvs/io/direct.hpp"
 #include "lvsd/base/log.hpp"
 #include "lvsd/base/messages.hpp"
+#include "lvsd/cluster/io/bundle_files.hpp"
 #include "lvsd/cluster/io/store_files.hpp"
 #include "lvsd/director/io/wall_time.hpp"
 #include "lvsd/director/status/event_of.hpp"
@@ -156,6 +157,8 @@ Result<void> MainLoop::open_bus(const model::Config& config) {
 }
 
 Start MainLoop::recover_start(config::Loaded loaded) {
+    if (const auto finished = cluster::finish_install(options_.config_path, options_.state_dir); !finished)
+        log(Level::error, ev::start, "the files of the last apply are incomplete: " + to_string(finished.error()));
     Copies copies;
     std::tie(copies.old_comments, copies.warden) = former_.take_texts();
     Start out{.config_path = options_.config_path,
@@ -167,8 +170,9 @@ Start MainLoop::recover_start(config::Loaded loaded) {
               .name = options_.name,
               .seed = random_seed(),
               .tls_seed = random_seed()};
-    auto store = cluster::read_store(options_.state_dir);
-    store ? void(out.store = *std::move(store)) : void(out.store_damage = to_string(store.error()));
+    auto [store, damaged] = cluster::read_store(options_.state_dir, out.config.files.bundle);
+    out.store = std::move(store);
+    out.store_damage = cluster::set_aside(options_.state_dir, damaged);
     for (const auto& router : out.config.loaded.config->routers)
         for (const auto family : {Family::ipv4, Family::ipv6})
             if (former_.was_master(router, family)) out.roles.push_back({router.name, family, true});

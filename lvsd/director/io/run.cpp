@@ -10,6 +10,7 @@
 
 #include "lvsd/base/log.hpp"
 #include "lvsd/base/messages.hpp"
+#include "lvsd/cluster/io/bundle_files.hpp"
 #include "lvsd/director/io/drivers/certificates.hpp"
 #include "lvsd/director/io/drivers/cluster_files.hpp"
 #include "lvsd/director/io/main_loop.hpp"
@@ -113,6 +114,11 @@ config::Loaded load(const std::string& path, std::string_view director, const co
         loaded.diagnostics.push_back(config::public_error(path, to_string(key.error())));
     if (!loaded.diagnostics.empty()) loaded.config.reset();
     return loaded;
+}
+
+config::Loaded load_at_start(const Options& options) {
+    const auto texts = cluster::unfinished_texts(options.config_path, options.state_dir);
+    return load(options.config_path, options.name, texts ? &*texts : nullptr);
 }
 
 std::vector<config::Diagnostic> preflight_warnings(const config::Loaded& loaded, const Options& options) {

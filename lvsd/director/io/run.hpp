@@ -28,6 +28,9 @@ struct Options {
 [[nodiscard]] config::Loaded load(const std::string& path, std::string_view director,
                                   const config::Texts* instead = nullptr);
 
+// As load(), with the files that lvsd was writing when it crashed. run() completes that write.
+[[nodiscard]] config::Loaded load_at_start(const Options& options);
+
 // Warnings about things outside of the configuration that keep it from working, such as programs that cannot run. For
 // `lvsd --check` only: it reads the file system and the user database, and runs nft(8). `loaded` has a configuration.
 [[nodiscard]] std::vector<config::Diagnostic> preflight_warnings(const config::Loaded& loaded, const Options& options);

@@ -50,9 +50,9 @@ TEST_F(FilesTest, AnInstallKeepsLinksAndCopiesOfEditsAndHidesPasswords) {
     const auto change = compare_files(bundle, main, known);
     EXPECT_EQ(change.edited, std::vector<std::string>{folder / "conf.d/own.toml"});
     EXPECT_EQ(std::distance(fs::directory_iterator(folder / "conf.d"), {}), 1);
-    EXPECT_EQ(install_files(bundle, main, known, folder / "copies").value().size(), 1U);
+    EXPECT_EQ(install_files(bundle, main, known, folder).value().size(), 1U);
     EXPECT_EQ(read("real.toml") + read("conf.d/more.toml") + read("conf.d/own.toml"), "newmore(none)");
-    EXPECT_EQ(read_file(fs::directory_iterator(folder / "copies")->path()), "by hand");
+    EXPECT_EQ(read_file(fs::directory_iterator(folder / "replaced")->path()), "by hand");
     EXPECT_EQ(fs::status(folder / "password").permissions(), fs::perms::owner_read | fs::perms::owner_write);
     EXPECT_FALSE(compare_files(bundle, main, known).differs);
 }
@@ -68,7 +68,7 @@ TEST_F(FilesTest, ARestrictedFileStaysRestrictedOnAnotherDirector) {
     fs::remove_all(folder / "conf.d");
     write("lvsd.toml", "everybody can read this");
     EXPECT_TRUE(compare_files(bundle_of(sources, main), main, {}).differs);
-    ASSERT_TRUE(install_files(bundle_of(sources, main), main, {}, folder / "copies", restricted));
+    ASSERT_TRUE(install_files(bundle_of(sources, main), main, {}, folder, restricted));
     EXPECT_EQ((std::array{mode("lvsd.toml"), mode("conf.d"), mode("conf.d/a.toml")}), (std::array{0600, 0700, 0600}));
 }
 
@@ -78,7 +78,7 @@ TEST_F(FilesTest, IfOneFileCannotBeWrittenNoneChanges) {
     const Bundle bundle{{{"", "new"}, {"plain/x.toml", "x"}}, {}};
     const std::array known{hash_of("old")};
     EXPECT_NE(compare_files(bundle, main, known).obstacle.find("plain/x.toml"), std::string::npos);
-    EXPECT_FALSE(install_files(bundle, main, known, folder / "copies"));
+    EXPECT_FALSE(install_files(bundle, main, known, folder));
     EXPECT_EQ(read("lvsd.toml"), "old");
 }
 
@@ -87,13 +87,41 @@ TEST_F(FilesTest, TheStoreHasOnlyItsOwnBlobsAndWritesADamagedOneAgain) {
     ASSERT_TRUE(write_store(folder, store));
     store.history.front().files = make_blob("text");
     ASSERT_TRUE(write_store(folder, store));
-    EXPECT_EQ(std::distance(fs::directory_iterator(folder / "cluster"), {}), 2);
+    EXPECT_EQ(std::distance(fs::directory_iterator(folder / "cluster"), {}), 3);
     EXPECT_EQ(fs::status(folder / "cluster").permissions(), fs::perms::owner_all);
     for (const auto& entry : fs::directory_iterator(folder / "cluster"))
-        if (entry.path().filename() != "index") fs::resize_file(entry, 2);
-    EXPECT_FALSE(read_store(folder));
+        if (entry.path().stem() != "index") fs::resize_file(entry, 2);
+    EXPECT_TRUE(read_store(folder).store.history.empty());
+    EXPECT_EQ(read_store(folder, make_blob("text")).store.history.size(), 1U);
+    EXPECT_NE(set_aside(folder, read_store(folder).damaged), "");
     ASSERT_TRUE(write_store(folder, store));
-    EXPECT_EQ(read_store(folder).value().history.at(0).files->text, "text");
+    EXPECT_EQ(read_store(folder).store.history.at(0).files->text, "text");
+}
+
+TEST_F(FilesTest, WithoutAnyIndexNoBlobIsRemoved) {
+    ASSERT_TRUE(write_store(folder, {monotonic_now(), {}, {{{.id = 1}, {}, make_blob("a key")}}, {}}));
+    write("cluster/index", "");
+    EXPECT_EQ(read_store(folder).store.history.size(), 1U);
+    write("cluster/index.copy", "");
+    EXPECT_NE(set_aside(folder, read_store(folder).damaged), "");
+    ASSERT_TRUE(write_store(folder, {}));
+    const auto has_key = [](const auto& entry) { return read_file(entry.path()).value_or("") == "a key"; };
+    EXPECT_TRUE(std::any_of(fs::recursive_directory_iterator(folder), {}, has_key));
+}
+
+TEST_F(FilesTest, AnInterruptedInstallIsFinishedAndALaterEditStays) {
+    write("lvsd.toml", "old");
+    write("conf.d/old", "old");
+    fs::create_directory(folder / "b");  // stops the install after its first file
+    const Bundle bundle{{{"", "new"}, {"a", "a"}, {"b", "b"}}, {"conf.d/*"}};
+    ASSERT_FALSE(install_files(bundle, main, {}, folder));
+    fs::remove(folder / "b");
+    write("lvsd.toml", "edited");
+    write("conf.d/own", "own");
+    EXPECT_EQ(unfinished_texts(main, folder).value().size(), 4U);
+    ASSERT_TRUE(finish_install(main, folder));
+    EXPECT_EQ(read("a") + read("b") + read("conf.d/old") + read("conf.d/own") + read("lvsd.toml"), "ab(none)ownedited");
+    EXPECT_FALSE(unfinished_texts(main, folder));
 }
 
 }  // namespace

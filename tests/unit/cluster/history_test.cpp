@@ -81,8 +81,8 @@ TEST_F(HistoryTest, TheStoreCountsTheTimeThatLvsdDidNotRunAndNoticesDamage) {
     };
     EXPECT_EQ(lapses(30s), Time(30s));
     EXPECT_EQ(lapses(-24h), Time(50s));  // a clock that was set back does not prolong it
-    EXPECT_FALSE(parse_store(
-        files.index, [](std::uint64_t) { return std::string("other"); }, now, kWall));
+    const auto read_damaged = [&](std::uint64_t hash) { return hash == hash_of("second") ? "" : read_blob(hash); };
+    EXPECT_EQ(parse_store(files.index, read_damaged, now, kWall).value().history.size(), 1U);
     for (std::size_t i = 0; i < files.index.size(); ++i) {
         auto damaged = files.index;
         damaged[i] ^= 1;

@@ -144,7 +144,7 @@ std::vector<config::Diagnostic> certificate_warnings(const model::Config& config
     for (const auto& fault : files.shadowed(config))
         out.push_back({path, 0, 0, fault});
     cluster::ReplicatedSet shared;
-    if (const auto store = cluster::read_store(state_dir); store && shared.merge(store->taken, store->shared))
+    if (const auto store = cluster::read_store(state_dir).store; shared.merge(store.taken, store.shared))
         files = SharedFiles().preview(shared, {}, files);
     for (const auto& fault : files.faults())
         out.push_back({path, 0, 0, fault});

@@ -30,8 +30,7 @@ FilesWritten write_files(const WriteFiles& wanted, const Places& places) {
     if (const auto written = write_key(wanted, places); !written) return {to_string(written.error())};
     const auto bundle = wanted.files ? cluster::decode<cluster::Bundle>(wanted.files->text) : std::nullopt;
     if (!bundle) return {};
-    auto notes =
-        cluster::install_files(*bundle, places.config, wanted.known, places.state_dir + "/replaced", wanted.restricted);
+    auto notes = cluster::install_files(*bundle, places.config, wanted.known, places.state_dir, wanted.restricted);
     return notes ? FilesWritten{"", *std::move(notes)} : FilesWritten{to_string(notes.error())};
 }
 
