@@ -59,6 +59,13 @@ std::vector<std::uint64_t> History::distributed() const {
     return out;
 }
 
+std::vector<std::uint64_t> History::hashes() const {
+    std::vector<std::uint64_t> out;
+    for (const auto& entry : entries_)
+        out.push_back(entry.files->hash);
+    return out;
+}
+
 void History::set_disk(Disk disk) {
     if (std::exchange(disk_, disk) != disk) ++generation_;
 }

@@ -103,6 +103,7 @@ public:
     [[nodiscard]] const Entry* find(Time now, std::uint32_t number) const;
     // The hashes of the files that rollouts have brought. Overwriting one of them loses nobody's work.
     [[nodiscard]] std::vector<std::uint64_t> distributed() const;
+    [[nodiscard]] std::vector<std::uint64_t> hashes() const;                // one for the files of each entry
     [[nodiscard]] std::uint64_t generation() const { return generation_; }  // rises with every change
 
 private:

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Members, tokens and keys.
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <algorithm>
 #include <utility>
 
@@ -77,7 +77,19 @@ void Replica::remove(Time now, DirectorId member) {
 
 // ---- tokens -----------------------------------------------------------------------------------------------
 
+// A clone begins a cluster of its own.
+void Replica::leave_original() {
+    const auto all = [](const auto&) { return true; };
+    shared().erase_if<Member>(all);
+    shared().erase_if<DueRevision>(all);
+    shared().erase_if<NextKey>(all);
+    new_key_ = random_text(kKeyBytes);
+    is_clone_ = false;
+    read_members();
+}
+
 std::string Replica::invite(Time now) {
+    if (is_clone_) leave_original();
     if (key().empty()) new_key_ = random_text(kKeyBytes);
     use_key();  // a change of the key ends only the tokens before this one
     if (tokens_.size() == kMaxTokens)
@@ -97,13 +109,28 @@ std::string Replica::objection_to(const Hello& newcomer) const {
             "the cluster has a member called {} already; give this director another host name, and "
             "restart lvsd",
             newcomer.name);
-    for (const auto& address : newcomer.needs)
-        if (!addresses_.contains(address))
-            return fmt::format(
-                "this director would lose {}, because it would get the configuration of {}. To keep it, run "
-                "lvsctl cluster init here and the join there; to join anyway, add --force",
-                address, name());
-    return {};
+    const auto losses = losses_of(newcomer.needs);
+    if (losses.empty()) return {};
+    return fmt::format(
+        "this director would lose {}, because it would get the state of {}. To keep that, let {} join this "
+        "director instead; to join anyway, add --force",
+        fmt::join(losses, " and "), name(), name());
+}
+
+// An item that this director has seen and erased is no loss.
+std::vector<std::string> Replica::losses_of(const Holdings& needs) const {
+    const auto has_seen_all = [this](Topic topic, const std::vector<ItemId>& items) {
+        return std::ranges::all_of(items, [&](ItemId item) { return covers(set(topic).version(), item); });
+    };
+    const auto is_in_force = [this](const std::string& address) { return addresses_.contains(address); };
+    const auto is_in_history = [this](std::uint64_t hash) { return std::ranges::count(configurations_, hash) != 0; };
+    std::vector<std::string> out;
+    if (const auto lost = std::ranges::find_if_not(needs.addresses, is_in_force); lost != needs.addresses.end())
+        out.push_back(*lost);
+    if (!std::ranges::all_of(needs.configurations, is_in_history)) out.emplace_back("its history");
+    if (!has_seen_all(Topic::overrides, needs.overrides)) out.emplace_back("overrides or added servers");
+    if (!has_seen_all(Topic::shared, needs.private_keys)) out.emplace_back("private keys of certificates");
+    return out;
 }
 
 // The first message on a connection that has not used the key.
@@ -119,13 +146,12 @@ void Replica::admit(Time now, ConnectionId id, const Hello& hello) {
     commands_.emplace_back(Send{id, encode(Message(Welcome{key()}))});  // the newcomer closes the connection
 }
 
-void Replica::join(const Endpoint& via, const std::string& token, bool force) {
+void Replica::join(const Endpoint& via, const std::string& token, Holdings needs) {
     if (joining_) close(joining_->connection);
-    joining_ = {via, dial(via, "", secret_of(token)), force};
+    joining_ = {via, dial(via, "", secret_of(token)), std::move(needs)};
 }
 
-// The certificates and configurations of this director alone must not replace the cluster's. Its overrides count, unless
-// they are those of another cluster.
+// A director that joins only receives.
 void Replica::on_welcome(const Welcome& welcome) {
     while (!connections_.empty())
         close(connections_.begin()->first);
@@ -133,14 +159,19 @@ void Replica::on_welcome(const Welcome& welcome) {
     owners_.clear();
     targets_.clear();
     tokens_.clear();
-    if (!key().empty() && key() != welcome.key && !members_.empty()) overrides().reset(random());
+    overrides().reset(random());
     shared().reset(random());
     stored_ = {};
     new_key_ = welcome.key;
-    joining_->has_key = true;
+    joining_->has_key = awaits_state_ = true;
+    is_clone_ = false;
 }
 
 // ---- keys -------------------------------------------------------------------------------------------------
+
+std::string Replica::channel_key() const {
+    return is_clone_ ? to_hex(peers::derive_key(seed_, "clone")) : key();
+}
 
 std::string Replica::change_key(Time now) {
     shared().erase_if<NextKey>([](const auto& item) { return !item.value.is_active; });

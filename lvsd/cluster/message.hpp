@@ -24,12 +24,18 @@ struct Versions {
     friend bool operator==(const Versions&, const Versions&) = default;
 };
 
+struct Holdings {                                 // a director loses them in a join, unless the cluster has them, too
+    std::vector<std::string> addresses{};         // its virtual routers and services have them
+    std::vector<std::uint64_t> configurations{};  // the hashes of those in its history
+    std::vector<ItemId> overrides{};
+    std::vector<ItemId> private_keys{};  // none of its files has them
+};
 struct Hello {  // the first message of each side
     DirectorId id = 0;
     std::uint64_t session = 0;  // differs with every start of lvsd
     std::string name;
     Versions seen;
-    std::vector<std::string> needs{};  // with a token: addresses that the cluster's configuration must have
+    Holdings needs{};  // only with a token, and without --force
 };
 struct Welcome {            // the only answer on a connection with a token
     std::string key;        // empty: the director is refused, and the token stays valid

@@ -58,8 +58,7 @@ void Replica::on(Time, const Opened& opened) {
     if (!is_dialled && std::ranges::count(link().secrets, opened.secret) == 0) return close(opened.connection);
     if (!is_dialled && tokens_.contains(opened.secret)) return;
     Hello hello{id_, session_, settings_.name, {overrides().version(), shared().version()}};
-    if (joining_ && joining_->connection == opened.connection && !joining_->force)
-        hello.needs.assign(addresses_.begin(), addresses_.end());
+    if (joining_ && joining_->connection == opened.connection) hello.needs = joining_->needs;
     commands_.emplace_back(Send{opened.connection, encode(Message(hello))});
 }
 
@@ -102,8 +101,14 @@ void Replica::on_hello(Time now, ConnectionId id, const Hello& hello) {
         commands_.emplace_back(Close{id});
         return on(now, Closed{id, hello.id == id_ && hello.session != session_ ? kSameName : "it is no other member"});
     }
-    if (const auto former = peers_.find(hello.id); former != peers_.end() && former->second.session != hello.session)
+    if (const auto former = peers_.find(hello.id); former != peers_.end() && former->second.session != hello.session) {
+        // A member that has restarted has the same address. A copy with its name and machine ID has another.
+        const auto is_same = [&](const auto& each) {
+            return each.second.peer == hello.id && each.second.address == address;
+        };
+        if (std::ranges::none_of(connections_, is_same)) return close(id);
         drop(hello.id);
+    }
     connections_.at(id).peer = hello.id;
     targets_.erase(address);
     if (peers_.try_emplace(hello.id, Peer{hello.session, id, ++epochs_, hello.seen, {}}).second)
@@ -116,6 +121,7 @@ bool Replica::on_message(Time now, DirectorId from, Message message) {
     if (const auto* update = std::get_if<Update>(&message)) {
         peer.seen.of(update->topic) = update->state.seen;
         peer.has_state |= update->topic == kTopics.back();
+        if (peer.has_state) awaits_state_ = false;
         return set(update->topic).merge(now, update->state);
     }
     if (const auto* saved = std::get_if<Saved>(&message))

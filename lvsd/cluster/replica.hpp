@@ -123,24 +123,30 @@ public:
     [[nodiscard]] bool is_shared_everywhere() const;                      // the connected members have the shared set
     // A member that can be reached may be about to send its state.
     [[nodiscard]] bool is_catching_up() const;
-    [[nodiscard]] bool is_settled() const { return is_settled_; }  // the first catch-up is over
+    [[nodiscard]] bool is_settled() const { return is_settled_ && !awaits_state_; }  // after a start or a join
 
     // membership.cpp
     [[nodiscard]] const std::string& key() const { return new_key_.empty() ? settings_.key : new_key_; }
     [[nodiscard]] bool is_key_written() const { return new_key_.empty(); }  // configure() has had it
     [[nodiscard]] std::uint64_t key_generation() const { return key_generation_; }
-    [[nodiscard]] std::string invite(Time now);  // returns a token; makes the key if there is none
+    // The key and the sets have come with the disk of another machine. The link is off until join() or invite().
+    void mark_as_clone() { is_clone_ = true; }
+    [[nodiscard]] bool is_clone() const { return is_clone_; }
+    [[nodiscard]] std::string channel_key() const;  // for lvsd/peers; a clone has one of its own
+    [[nodiscard]] std::string invite(Time now);     // returns a token; makes a key if there is none, and on a clone
     [[nodiscard]] std::vector<DirectorId> take_newcomers() { return std::exchange(newcomers_, {}); }
     struct Joining {
         Endpoint via;
         ConnectionId connection = 0;
-        bool force = false;  // also if this director loses addresses
+        Holdings needs;
         bool has_key = false;
         std::string failure{}, refusal{};  // why the connection has ended, and as in Welcome
     };
-    void join(const Endpoint& via, const std::string& token, bool force);
+    void join(const Endpoint& via, const std::string& token, Holdings needs);
+    [[nodiscard]] const std::set<std::string>& addresses() const { return addresses_; }
     // The addresses of the virtual routers and services in force.
     void set_addresses(std::set<std::string> addresses) { addresses_ = std::move(addresses); }
+    void set_configurations(std::vector<std::uint64_t> hashes) { configurations_ = std::move(hashes); }  // the history
     [[nodiscard]] const std::optional<Joining>& joining() const { return joining_; }
     [[nodiscard]] std::string change_key(
         Time now);  // returns the new one; key() has it once all members have stored it
@@ -181,13 +187,15 @@ private:
     void dial(Time now);
     ConnectionId dial(const Endpoint& to, const std::string& interface, const std::string& secret);
     [[nodiscard]] std::map<IpAddress, std::string> unreached() const;  // with their interfaces
-    [[nodiscard]] bool is_on() const { return settings_.port != 0 && !key().empty(); }
+    [[nodiscard]] bool is_on() const { return settings_.port != 0 && !key().empty() && !is_clone_; }
 
     // membership.cpp
     void read_members();
     void note_member(Time now, const Member& member);
     void admit(Time now, ConnectionId id, const Hello& hello);
     [[nodiscard]] std::string objection_to(const Hello& newcomer) const;
+    [[nodiscard]] std::vector<std::string> losses_of(const Holdings& needs) const;
+    void leave_original();
     void on_welcome(const Welcome& welcome);
     void update_key(Time now);
     void use_key();
@@ -223,7 +231,10 @@ private:
     std::map<std::string, Time> tokens_;  // their secrets, and when they expire
     std::vector<DirectorId> newcomers_;
     std::set<std::string> addresses_;
+    std::vector<std::uint64_t> configurations_;
     std::optional<Joining> joining_;
+    bool awaits_state_ = false;  // it has joined, and no member has sent its sets yet
+    bool is_clone_ = false;
 };
 
 }  // namespace lvs::cluster

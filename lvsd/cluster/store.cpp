@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "lvsd/cluster/replica.hpp"
+
 namespace lvs::cluster {
 namespace {
 
@@ -28,6 +30,7 @@ struct Index {
     SetState shared;
     std::vector<Entry> history;
     History::Disk disk;
+    Owner owner;
 };
 
 template <class Visit>
@@ -40,9 +43,18 @@ void each_blob(Index& index, Visit visit) {
 
 }  // namespace
 
+bool is_clone(const Store& store, const Owner& self, const InterfaceAddresses& addresses) {
+    if (!store.owner.has_key || !self.has_key || store.owner == self) return false;
+    ReplicatedSet shared;
+    if (store.owner.machine != self.machine || !shared.merge(store.taken, store.shared)) return true;
+    return std::ranges::none_of(shared.all<Member>(), [&](const auto& member) {
+        return member.value.id == store.owner.director && has_address(addresses, member.value.address);
+    });
+}
+
 StoreFiles print_store(const Store& store, std::int64_t wall_offset_ns) {
     const auto wall = store.taken.time_since_epoch() + Duration(wall_offset_ns);
-    Index index{std::clamp(wall, Duration{}, kLongestSpan), store.shared, {}, store.disk};
+    Index index{std::clamp(wall, Duration{}, kLongestSpan), store.shared, {}, store.disk, store.owner};
     for (const auto& [revision, applied, files] : store.history)
         index.history.push_back({encode(revision), age_at(store.taken, applied), files});
     StoreFiles out;
@@ -62,7 +74,11 @@ std::optional<Store> parse_store(std::string_view text, const ReadBlob& read_blo
         if (!known) known = make_blob(read_blob(blob->hash));
         blob = known->hash == blob->hash ? known : nullptr;
     });
-    Store out{std::min(now, Time(index->taken - Duration(wall_offset_ns))), std::move(index->shared), {}, index->disk};
+    Store out{std::min(now, Time(index->taken - Duration(wall_offset_ns))),
+              std::move(index->shared),
+              {},
+              index->disk,
+              index->owner};
     for (const auto& entry : index->history) {
         auto revision = decode<Revision>(entry.revision);
         if (!revision) return std::nullopt;

@@ -9,15 +9,28 @@
 #include <string>
 
 #include "lvsd/cluster/history.hpp"
+#include "lvsd/cluster/link_addresses.hpp"
 
 namespace lvs::cluster {
+
+struct Owner {                  // the director that has written a store
+    std::uint64_t machine = 0;  // a hash of the machine's identifiers
+    DirectorId director = 0;    // it also depends on the host name
+    bool has_key = false;
+    friend bool operator==(const Owner&, const Owner&) = default;
+};
 
 struct Store {
     Time taken{};  // the ages in `shared` count from here
     SetState shared;
     std::vector<History::Entry> history;
     History::Disk disk;
+    Owner owner{};
 };
+
+// Whether `self` has got the store and the key with a copy of another director's disk. A machine that has only another
+// name is no clone, if it has the address at which the members know it.
+[[nodiscard]] bool is_clone(const Store& store, const Owner& self, const InterfaceAddresses& addresses);
 
 struct StoreFiles {
     std::string index;

@@ -42,7 +42,9 @@ struct ListMembers : Command {
                 json::object{{"name", cluster.name}, {"replicates", cluster.replicates}, {"members", members}}));
         }
         if (!cluster.replicates)
-            return print(printable(cluster.name) + " is in no cluster; make one with lvsctl cluster init\n");
+            return print(
+                printable(cluster.name) +
+                " is in no cluster; enter one with lvsctl cluster join, or make a new one with lvsctl cluster init\n");
         const auto view = view_of_terminal();
         Table table({{"MEMBER"}, {"ADDRESS"}, {"LINK"}, {"REASON"}});
         table.add(
@@ -90,27 +92,31 @@ private:
 class JoinCluster : public Command {
 public:
     void declare(CLI::App& app) override {
-        app.add_option("ADDRESS", address_, "of the director on which lvsctl cluster init has run")->required();
-        app.allow_extras();  // for a better error, which does not repeat the token
-        app_ = &app;
-        app.add_flag("--force", force_, "join even if this director loses virtual addresses or services");
+        // A second word is probably the token. The error of CLI11 would repeat it, and name no cure.
+        app.add_option("ADDRESS", words_, "of the director on which lvsctl cluster init has run")
+            ->required()
+            ->expected(1)
+            ->allow_extra_args()
+            ->take_all();
+        app.add_flag("--force", force_,
+                     "join even if this director loses addresses, history, overrides or private keys");
         app.footer(
             "It reads the token from standard input.\n"
             "The cluster's configuration replaces that of this director. lvsd keeps a copy of the former files.");
     }
     int run(const Context& context) override {
-        if (!app_->remaining().empty())
+        if (words_.size() != 1)
             return report_failure(
-                "expected only ADDRESS and --force; the token goes to standard input, because every user can read "
+                "expected only ADDRESS; the token goes to standard input, because every user can read "
                 "arguments. If you gave a token here, end it on the other director: lvsctl cluster rekey",
                 kUsage);
         if (::isatty(STDIN_FILENO) != 0)
-            fmt::print(stderr, "The token from lvsctl cluster init on {}: ", printable(address_));
+            fmt::print(stderr, "The token from lvsctl cluster init on {}: ", printable(words_[0]));
         std::string token;
         if (!(std::cin >> token))
             return report_failure(
                 "expected a token on standard input; lvsctl cluster init on the other director prints one", kUsage);
-        const auto answer = change_cluster(context, {"ClusterJoin", {address_, token, force_}}, "the other director");
+        const auto answer = change_cluster(context, {"ClusterJoin", {words_[0], token, force_}}, "the other director");
         if (!answer) return report_error(answer.error());
         if (context.json) return report_json(*answer);
         const auto whole = json::parse(*answer);
@@ -124,8 +130,7 @@ public:
     }
 
 private:
-    const CLI::App* app_ = nullptr;
-    std::string address_;
+    std::vector<std::string> words_;
     bool force_ = false;
 };
 

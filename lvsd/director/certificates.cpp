@@ -154,6 +154,11 @@ bool CertificateFiles::is_removed(const std::string& path) const {
     return files_.contains(path) && (files_.at(path).is_missing || gone_.contains(path));
 }
 
+bool CertificateFiles::is_on_disk(const std::string& path, const std::string& text) const {
+    const auto found = files_.find(path);
+    return found != files_.end() && found->second.text == text && found->second.fault.empty() && !is_removed(path);
+}
+
 bool CertificateFiles::has_valid_file(const std::string& pattern) const {
     const auto found = found_.find(pattern);
     return found != found_.end() && std::ranges::any_of(found->second, [this](const std::string& path) {

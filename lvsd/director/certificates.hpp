@@ -52,6 +52,7 @@ public:
     [[nodiscard]] std::vector<std::string> names_without(const CertificateFiles& next) const;
     // "certificate PATH: ..." for each file that no client would get, because other files come first.
     [[nodiscard]] std::set<std::string> shadowed(const model::Config& config) const;
+    [[nodiscard]] bool is_on_disk(const std::string& path, const std::string& text) const;
     // The files that exist, but have never had a usable text.
     [[nodiscard]] std::set<std::string> unusable() const;
     // Why another director may serve TLS better, or empty: a service has no certificate, or a file has been unusable since

@@ -12,6 +12,9 @@ namespace lvs::director {
 
 void Director::restore_cluster(Time now) {
     auto& store = start_.store;
+    const cluster::Owner self{start_.machine, start_.id, !start_.config.files.key.value_or("").empty()};
+    if (cluster::is_clone(store, self, std::exchange(start_.addresses, {}))) replica_.mark_as_clone();
+    cluster_store_.owner = store.owner;
     replica_.restore(cluster::Topic::shared, store.taken, store.shared);
     history_ = cluster::History(std::move(store.history), store.disk);
     if (const auto state = cluster::decode<cluster::SetState>(handoff_.orders))
@@ -69,6 +72,7 @@ void Director::update_history(Time now) {
     };
     if (history_read_ == sources()) return;
     history_.update(now, replica_.shared(), replica_.id());
+    replica_.set_configurations(history_.hashes());
     history_read_ = sources();
     out_.has_changed = is_due_ = true;
 }
@@ -108,7 +112,7 @@ void Director::derive_cluster(Time now) {
         for (auto& command : replica_.flush(now))
             add(std::move(command));
         is_due_ |= replica_.has_letters();
-        ClusterSettings settings{.key = replica_.key(), .link = replica_.link(), .removed = replica_.removed()};
+        ClusterSettings settings{.key = replica_.channel_key(), .link = replica_.link(), .removed = replica_.removed()};
         settings.link.clients = client_addresses_;
         settings.is_applying = is_applying();
         auto members = replica_.members();
@@ -120,11 +124,16 @@ void Director::derive_cluster(Time now) {
         desired_.cluster.set(std::move(settings));
     }
     auto& store = cluster_store_;
+    // A clone must still be one after a restart, until its disk has the key of a join or a new one.
+    if (desired_.is_running() && !replica_.is_clone() && replica_.is_key_written()) {
+        const cluster::Owner self{start_.machine, start_.id, !replica_.key().empty()};
+        if (std::exchange(store.owner, self) != self) store.retry = now;
+    }
     const std::pair sources{replica_.shared().generation(), history_.generation()};
     if (std::exchange(store.derived, sources) == sources && store.retry.value_or(Time::max()) > now) return;
     if (store.open.empty()) store.since = now;
     store.retry.reset();
-    desired_.store.replace({now, replica_.shared().state(now), history_.entries(), history_.disk()});
+    desired_.store.replace({now, replica_.shared().state(now), history_.entries(), history_.disk(), store.owner});
     store.open.emplace(desired_.store.generation, replica_.shared().version());
 }
 
@@ -197,6 +206,7 @@ void Director::describe_cluster(Readings& readings) const {
                                    revision.summary, revision.is_local, &entry == head,
                                    entry.lapses() ? wall(*entry.lapses()) : state::WallTime{}});
     }
+    troubles.is_clone = replica_.is_clone();
     troubles.behind = behind_.why;
     if (troubles.unstored.empty()) troubles.unstored = cluster_store_.trouble;
     if (desired_.cluster.value.is_applying) {  // the files follow in a moment

@@ -57,7 +57,7 @@ void Director::command_cluster(Time now, const Request& request) {
         if (cluster::has_address(request.addresses, via->address) && !cluster::has_address(listening, via->address))
             return refusal(to_string(via->address) +
                            " is for clients, so the replication link does not listen on it; give another --address");
-        const bool is_new = replica_.key().empty();
+        const bool is_new = replica_.key().empty() || replica_.is_clone();
         const json::object answer{
             {"address", via->port == model::Cluster().port ? to_string(via->address) : to_string(*via)},
             {"token", replica_.invite(now)},
@@ -69,11 +69,25 @@ void Director::command_cluster(Time now, const Request& request) {
         if (!via)
             return refusal(
                 fmt::format("{} is no address; copy the line that lvsctl cluster init has printed", command.target));
-        replica_.join(*via, command.token, command.force);
+        replica_.join(*via, command.token, command.force ? cluster::Holdings() : holdings());
         waiting_.push_back({request.id, now + 60s, AwaitJoin{}});
     } else {
         change_key(now, request);
     }
+}
+
+// The only configuration of a new director is no history, and the join makes a copy of its files.
+cluster::Holdings Director::holdings() const {
+    cluster::Holdings out{.addresses = {replica_.addresses().begin(), replica_.addresses().end()}};
+    if (history_.entries().size() > 1 || !members_.empty()) out.configurations = history_.hashes();
+    for (const auto& [id, payload] : replica_.set(cluster::Topic::overrides).state({}).items)
+        out.overrides.push_back(id);
+    for (const auto& item : replica_.shared().all<AcmeCertificate>())
+        out.private_keys.push_back(item.id);
+    for (const auto& item : replica_.shared().all<SharedFile>())
+        if (item.blob && !files_.certificates.is_on_disk(item.value.path, item.blob->text))
+            out.private_keys.push_back(item.id);
+    return out;
 }
 
 // A removed director still has the key, so it gets none of the next.
@@ -83,6 +97,8 @@ void Director::change_key(Time now, const Request& request) {
         add(Reply{request.id, refuse(std::move(name), std::move(text))});
     };
     if (replica_.key().empty()) return refusal("InvalidArgument", "this director has no key; see lvsctl cluster init");
+    if (replica_.is_clone())
+        return refusal("InvalidArgument", "this director is a clone, and no member; see lvsctl status");
     auto members = replica_.members();
     std::string done;
     if (command.action == "remove") {
@@ -274,7 +290,7 @@ std::optional<dbus::Answer> Director::answer_to(Time, const AwaitKey& what, bool
 }
 
 std::optional<dbus::Answer> Director::answer_to(Time now, const AwaitJoin&, bool is_late) const {
-    const auto& [via, connection, force, has_key, failure, refusal] = *replica_.joining();
+    const auto& [via, connection, needs, has_key, failure, refusal] = *replica_.joining();
     if (!refusal.empty()) return refuse("Guarded", refusal);
     if (failure == cluster::kWrongSecret)
         return refuse("Refused",

@@ -62,7 +62,9 @@ struct Start {
     std::string seed{};      // 32 random bytes
     std::string tls_seed{};  // 32 others, which Tls takes away
     cluster::Store store{};
-    std::string store_damage{};  // what `store` lacks; empty: it is whole
+    std::string store_damage{};  // why `store` is incomplete; empty: it is whole
+    std::uint64_t machine = 0;   // as in cluster::Owner
+    cluster::InterfaceAddresses addresses{};
 };
 
 class Director {
@@ -129,6 +131,7 @@ private:
         Time since{};
         std::optional<Time> retry{};
         std::string trouble{};
+        cluster::Owner owner{};
     };
     // Replies that wait for other members. `answer` is JSON.
     struct AwaitArrival {
@@ -254,6 +257,7 @@ private:
 
     // cluster_commands.cpp
     void command_cluster(Time now, const Request& request);
+    [[nodiscard]] cluster::Holdings holdings() const;
     void change_key(Time now, const Request& request);
     void command_confirm(Time now, const Request& request);
     void command_added_server(Time now, const Request& request);

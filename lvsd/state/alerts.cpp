@@ -100,11 +100,17 @@ std::string_view command_for_unable(std::string_view why) {
     return why.starts_with("lvsd-proxy") ? "journalctl -u lvsd -p warning -n 20" : "lvsctl doctor";
 }
 
-constexpr std::string_view kSameKey =
-    "lvsctl cluster init  # and join the other director again; or compare `key_file` of [cluster]";
+// A join replaces the state of its director. So only one that has nothing to lose gets that advice.
+std::string_view command_for_other_key(const Cluster& cluster) {
+    if (!cluster.authenticated && !cluster.replicates && cluster.history.size() <= 1)
+        return "lvsctl cluster join ADDRESS  # here, with the other director's address: this one has no key";
+    return "lvsctl cluster; lvsctl history  # on both: the one that was rebuilt, restored or removed needs the key of "
+           "the "
+           "other (cluster.md)";
+}
 
-std::string_view command_for_replication(std::string_view why) {
-    if (why.contains("another key")) return kSameKey;
+std::string_view command_for_replication(const Cluster& cluster, std::string_view why) {
+    if (why.contains("another key")) return command_for_other_key(cluster);
     if (why.contains("the name")) return "hostnamectl hostname NAME; systemctl restart lvsd  # on one of the two";
     return "lvsctl cluster  # both firewalls must accept the port of [cluster] for TCP, too";
 }
@@ -197,7 +203,8 @@ private:
                 add(kCluster, {}, warning, "",
                     "lvsctl status --all  # on both: do the same servers have the same weights?");
             else if (warning.contains("another key"))
-                add(kCluster, {}, warning, "this is harmless if that director belongs to another cluster", kSameKey);
+                add(kCluster, {}, warning, "this is harmless if that director belongs to another cluster",
+                    command_for_other_key(cluster));
             else
                 add(kCluster, {}, warning, "",
                     cluster.members.empty()
@@ -227,9 +234,13 @@ private:
     }
 
     void check_replication(const Troubles& troubles) {
+        if (troubles.is_clone)
+            add(kReplication, {}, "this director is a clone, and is no member until it joins",
+                "another machine has written its state directory",
+                "lvsctl history  # then see \"Clones\" in cluster.md");
         if (!troubles.replication.empty())
             add(kReplication, {}, "overrides, configurations and certificates do not reach every director",
-                troubles.replication, command_for_replication(troubles.replication));
+                troubles.replication, command_for_replication(snapshot_.cluster, troubles.replication));
         if (!troubles.behind.empty())
             add(kBehind, {}, "this director does not have the cluster's configuration or key in force and on its disk",
                 troubles.behind, "lvsctl history; journalctl -u lvsd LVSD_EVENT=reload-refused");

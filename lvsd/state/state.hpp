@@ -557,6 +557,7 @@ struct Troubles {
     std::vector<std::string> absent_holds{};    // virtual routers that are held and not in the configuration
     std::string replication{};                  // the replication link does not work, or not to one member
     std::string behind{};                       // the head of the history is not in force, or not on the disk
+    bool is_clone = false;                      // the state directory and the key are those of another machine
     bool is_starting = false;                   // lvsd has no configuration in force yet
     std::string acme{};                         // lvsd cannot get or renew a certificate
     std::vector<std::string> host_names{};      // their lookups fail

@@ -38,6 +38,12 @@ std::string random_seed() {
     return out;
 }
 
+// A hypervisor gives a clone another UUID, even if nobody renews its machine ID.
+std::uint64_t machine_identity() {
+    return hash_of(read_file("/etc/machine-id").value_or("") +
+                   read_file("/sys/class/dmi/id/product_uuid").value_or(""));
+}
+
 bool has_other_member(const state::Cluster& cluster) {
     return !cluster.channel || std::ranges::any_of(cluster.peers, [](const state::Peer& peer) {
         return peer.state == state::PeerState::present && peer.membership == to_string(peers::Membership::joined) &&
@@ -169,7 +175,9 @@ Start MainLoop::recover_start(config::Loaded loaded) {
               .id = peer_channel_.id(),
               .name = options_.name,
               .seed = random_seed(),
-              .tls_seed = random_seed()};
+              .tls_seed = random_seed(),
+              .machine = machine_identity(),
+              .addresses = preflight::read_addresses()};
     auto [store, damaged] = cluster::read_store(options_.state_dir, out.config.files.bundle);
     out.store = std::move(store);
     out.store_damage = cluster::set_aside(options_.state_dir, damaged);

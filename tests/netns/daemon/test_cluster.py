@@ -238,8 +238,9 @@ def test_a_removed_member_is_locked_out_and_no_session_ends(rig):
     wait_for(lambda: {each["reason"] for each in third.json("cluster")["members"]} == {"it has another key"}, 20, "it is refused")
     third.lvsctl("disable", f"web/{S1}")
     assert overrides(first) == []
-    wait_for(lambda: "lvsctl cluster init" in third.screen(), 20, "its status names the cure")
-    third.join(second.invitation())
+    wait_for(lambda: "needs the key of the other" in third.screen(), 20, "its status names the cure")
+    assert "would lose overrides" in third.join(second.invitation(), status=1)
+    third.join(second.invitation(), "--force")
     wait_connected([first, second, third])
     assert overrides(first) == overrides(third) == []
 

@@ -99,6 +99,14 @@ TEST_F(ReplicaTest, AMemberThatComesBackWithThisDirectorsIdIsNamed) {
     EXPECT_EQ(replica.members().at(0).why, kSameName);
 }
 
+TEST_F(ReplicaTest, ACopyAtAnotherAddressDoesNotDisplaceAMember) {
+    ASSERT_TRUE(greet("the key"));
+    ASSERT_TRUE(say(Update{Topic::shared, {}}));
+    replica.on_event(now, Opened{connection += 2, IpAddress::from_v4(9), secret_of("the key")});
+    EXPECT_FALSE(say(Hello{2, 8, "b", {}}));
+    EXPECT_EQ(replica.connected(), std::vector<DirectorId>{2});
+}
+
 TEST_F(ReplicaTest, AMessageOfALaterVersionIsIgnoredAndAnInvalidOneEndsTheConnection) {
     ASSERT_TRUE(greet("the key"));
     replica.on_event(now, Received{connection, "\xf0 later"});

@@ -60,7 +60,7 @@ cluster::Revision some_revision() {
 TEST(Stable, MessagesOfTheReplicationLink) {
     using namespace cluster;
     const Versions versions{{{1, 2}}, {{3, 4}}};
-    expect_stable<Message>("hello", Hello{5, 6, "lb-a", versions, {"192.0.2.10"}});
+    expect_stable<Message>("hello", Hello{5, 6, "lb-a", versions, {{"192.0.2.10"}, {7}, {{8, 9}}, {{10, 11}}}});
     expect_stable<Message>("welcome", Welcome{"key", "refusal"});
     expect_stable<Message>("update", Update{Topic::shared, some_set()});
     expect_stable<Message>("saved", Saved{versions});
@@ -180,7 +180,7 @@ TEST(Stable, TheHandoff) {
 
 TEST(Stable, TheStoreOfTheCluster) {
     const cluster::Store store{
-        Time(9s), some_set(), {{some_revision(), Time(1s), cluster::make_blob("files")}}, {1, 2, 3}};
+        Time(9s), some_set(), {{some_revision(), Time(1s), cluster::make_blob("files")}}, {1, 2, 3}, {4, 5, true}};
     const auto files = cluster::print_store(store, 0);
     const auto read_blob = [&files](std::uint64_t hash) { return files.blobs.at(hash)->text; };
     const auto read = cluster::parse_store(recorded("store", files.index), read_blob, Time(10s), 0);
