@@ -26,7 +26,8 @@ Cell order_cell(const state::Certificate& certificate, state::WallTime now) {
 }  // namespace
 
 std::string certificates_table(const state::Snapshot& snapshot, const View& view) {
-    if (snapshot.certificates.empty()) return "no service has `certificates` or `acme`\n";
+    if (snapshot.certificates.empty())
+        return "lvsd has no certificate; a service gets them from `certificates` or `acme`\n";
     Table table({{"NAMES"}, {"ISSUER"}, {"EXPIRES"}, {"ORIGIN"}, {"REASON"}});
     for (const auto& each : snapshot.certificates) {
         const auto origin =

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "lvsd/base/host.hpp"
+#include "lvsd/model/route_match.hpp"
 
 namespace lvs::director {
 namespace {
@@ -46,6 +47,10 @@ std::vector<std::string> without_key_files(const std::vector<std::string>& paths
     return out;
 }
 
+bool has_name(const proxy::CertificateInfo& info, const std::string& name) {
+    return std::ranges::count(info.names, name) + std::ranges::count(info.names, wildcard_of(name)) != 0;
+}
+
 // WallTime ends in the year 2262, certificates in 9999.
 state::WallTime wall_time_of(std::int64_t seconds) {
     return state::WallTime(std::chrono::seconds(std::clamp<std::int64_t>(seconds, 0, INT64_MAX / std::nano::den)));
@@ -69,6 +74,30 @@ void CertificateFiles::configure(const model::Config& config) {
         for (const auto& pattern : service.certificates)
             if (!is_key_file(pattern) || std::ranges::all_of(service.certificates, is_key_file))
                 patterns_.insert(pattern);
+    hosts_.clear();
+    for (const auto& service : config.services) {
+        if (service.certificates.empty()) continue;
+        for (const auto& route : service.routes)
+            for (const auto& host : host_patterns(route.match))
+                for (const auto& name : std::set{host, wildcard_of(host)})
+                    if (!name.empty()) ++hosts_[name];
+    }
+}
+
+std::size_t CertificateFiles::count_hosts(const proxy::CertificateInfo& info) const {
+    const std::set<std::string> own(info.names.begin(), info.names.end());
+    std::size_t out = 0;
+    for (const auto& name : own) {
+        const bool is_in_wildcard = wildcard_of(name) != name && own.contains(wildcard_of(name));
+        if (!is_in_wildcard && hosts_.contains(name)) out += hosts_.at(name);
+    }
+    return out;
+}
+
+Grade CertificateFiles::grade_of(const proxy::CertificateInfo& info, bool is_self_signed) const {
+    if (now_ < info.begins || now_ > info.expires) return Grade::invalid;
+    if (!is_self_signed) return Grade::issued;
+    return hosts_.empty() || count_hosts(info) != 0 ? Grade::self_signed : Grade::placeholder;
 }
 
 std::vector<std::string> CertificateFiles::patterns_of(const std::string& path) const {
@@ -113,10 +142,25 @@ std::vector<std::string> CertificateFiles::usable_paths(const model::VirtualServ
 }
 
 std::vector<proxy::CertificateText> CertificateFiles::texts(const model::VirtualService& service) const {
+    std::vector<const File*> all;
+    std::map<std::string, std::vector<const File*>> by_name;
+    for (const auto& path : usable_paths(service))
+        for (const auto& name : all.emplace_back(&files_.at(path))->info.names)
+            by_name[name].push_back(all.back());
+    const auto yields = [this](const File* file, const std::vector<const File*>& others) {
+        return std::ranges::any_of(others, [&](const File* other) {
+            return !std::ranges::includes(file->holders, other->holders) && grade_of(*file) < grade_of(*other);
+        });
+    };
+    const auto first = std::ranges::find_if(all, [&](const File* file) { return !yields(file, all); });
+    if (first != all.end()) std::rotate(all.begin(), first, first + 1);
     std::vector<proxy::CertificateText> out;
-    for (const auto& path : usable_paths(service)) {
-        const auto& file = files_.at(path);
-        out.push_back({file.text, file.info.names});
+    for (const auto* file : all) {
+        auto served = file->info.names;
+        std::erase_if(served, [&](const std::string& name) {
+            return yields(file, by_name[name]) || yields(file, by_name[wildcard_of(name)]);
+        });
+        out.push_back({file->text, std::move(served)});
     }
     return out;
 }
@@ -177,12 +221,17 @@ std::set<std::string> CertificateFiles::services_without(const model::Config& co
 }
 
 std::vector<std::string> CertificateFiles::names_without(const CertificateFiles& next) const {
-    std::set<std::string> has, lost;
-    for (const auto& [path, file] : next.files_)
-        has.insert(file.info.names.begin(), file.info.names.end());
-    for (const auto& [path, file] : files_)
+    const auto is_valid = [&next](const File& file) { return next.grade_of(file) != Grade::invalid; };
+    std::set<std::string> any, valid, lost;
+    for (const auto& [path, file] : next.files_) {
+        any.insert(file.info.names.begin(), file.info.names.end());
+        if (is_valid(file)) valid.insert(file.info.names.begin(), file.info.names.end());
+    }
+    for (const auto& [path, file] : files_) {
+        const auto& has = is_valid(file) ? valid : any;
         for (const auto& name : file.info.names)
             if (!has.contains(name) && !has.contains(wildcard_of(name))) lost.insert(name);
+    }
     return {lost.begin(), lost.end()};
 }
 

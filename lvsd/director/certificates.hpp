@@ -22,6 +22,17 @@ namespace lvs::director {
 // Removes the key files from the matches of a pattern, and certbot's parts of a fullchain.pem.
 [[nodiscard]] std::vector<std::string> without_key_files(const std::vector<std::string>& paths);
 
+// How well a certificate can serve clients, the worst first.
+enum class Grade : std::uint8_t {
+    invalid,      // it has expired, or is not valid yet
+    placeholder,  // it is self-signed, and has none of the hosts that the routes name
+    self_signed,
+    issued,
+};
+
+// Whether the certificate has this name, or its wildcard.
+[[nodiscard]] bool has_name(const proxy::CertificateInfo& info, const std::string& name);
+
 class CertificateFiles {
 public:
     struct File {
@@ -33,6 +44,8 @@ public:
         std::string director{};         // the director that has read `text`; only SharedFiles sets it
         bool is_missing = false;        // the file was removed
         int key_type = 0;               // OpenSSL's number for RSA, ECDSA and so on; only CertificateReader sets it
+        bool is_self_signed = false;
+        std::set<std::uint64_t> holders{};  // the directors with a file that has `text`; only SharedFiles sets them
     };
     CertificateFiles() = default;
     // As if these files had been read.
@@ -41,14 +54,15 @@ public:
     // Takes the file patterns from `certificates` of all services.
     void configure(const model::Config& config);
     [[nodiscard]] bool is_empty() const { return patterns_.empty(); }
-    // The usable texts of a service, in the order of its patterns and then by name.
+    // The usable texts of a service, in the order of its patterns and then by name. No file takes a name, or the first
+    // place, from one of a higher grade whose director lacks it.
     [[nodiscard]] std::vector<proxy::CertificateText> texts(const model::VirtualService& service) const;
     [[nodiscard]] std::set<std::string> names(const model::VirtualService& service) const;  // the host names in them
     [[nodiscard]] const std::map<std::string, File>& files() const { return files_; }       // by path
     // The names of the services that end TLS and had no certificate, or only expired ones, at the last read. A service
     // with `acme` is never among them.
     [[nodiscard]] std::set<std::string> services_without(const model::Config& config) const;
-    // The host names that have a certificate here, and none in `next`.
+    // The host names that have a certificate here, and none in `next`. An invalid one is no successor of a valid one.
     [[nodiscard]] std::vector<std::string> names_without(const CertificateFiles& next) const;
     // "certificate PATH: ..." for each file that no client would get, because other files come first.
     [[nodiscard]] std::set<std::string> shadowed(const model::Config& config) const;
@@ -67,12 +81,16 @@ private:
     friend class SharedFiles;
     [[nodiscard]] std::vector<std::string> patterns_of(const std::string& path) const;
     [[nodiscard]] std::vector<std::string> usable_paths(const model::VirtualService& service) const;  // as texts()
+    [[nodiscard]] std::size_t count_hosts(const proxy::CertificateInfo& info) const;  // the routes' hosts it covers
+    [[nodiscard]] Grade grade_of(const proxy::CertificateInfo& info, bool is_self_signed) const;
+    [[nodiscard]] Grade grade_of(const File& file) const { return grade_of(file.info, file.is_self_signed); }
     void update_faults();
     [[nodiscard]] bool is_removed(const std::string& path) const;  // but it is still in files()
     [[nodiscard]] bool has_valid_file(const std::string& pattern) const;
 
     std::int64_t now_ = 0;  // the time of the last read, in seconds since 1970
     std::set<std::string> patterns_, faults_;
+    std::map<std::string, std::size_t> hosts_;  // for a name in a certificate: how many hosts of routes it covers
     std::map<std::string, File> files_;
     std::map<std::string, std::vector<std::string>> found_;  // by pattern
     std::map<std::string, std::string> gone_;  // removed files that are still in use, each with a name that needs it

@@ -344,7 +344,7 @@ void Director::commit(Time now, Reload& reload) {
     std::vector<events::Event> events;
     files_ = std::move(candidate.files);
     configure_replica(now);
-    tls_.on_reload(now);
+    tls_.on_reload(now, reload.missing_files());
     if (sources_.reloads != 0) names_.configure(config);  // the first lookups have begun already
     bool has_other_addresses = false;
     for (const auto& [key, answer] : reload.answers)

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Two or three directors share certificates and ticket keys (lvsd/director/tls/tls.hpp), through crashes, partitions,
-// failovers, replaced files and outages of a fake CA. The CA never validates the host "bad".
+// failovers, replaced and expired files, lost disks, and outages of a fake CA. The CA never validates the host "bad".
 //
 // Always:      a challenge is on all connected directors before the CA hears of it, and so is a ticket key before it encrypts;
-//              connected directors do not order at the same time; without partitions the CA's limits hold.
+//              connected directors do not order at the same time; without partitions the CA's limits hold;
+//              a director that has served a valid file goes on with a valid one.
 // In the end:  all have the same valid certificates, the last file and the same ticket keys, and an alert names "bad".
 #include <algorithm>
 #include <list>
@@ -42,7 +43,7 @@ struct Node {
     bool is_cut_off = false, is_settled = false;
     Time joined{};  // its start, or the end of a partition
     std::uint64_t job = 0;
-    bool is_approved = false;
+    bool is_approved = false, had_valid_file = false;
     std::string token{}, encrypts{};
 };
 
@@ -135,6 +136,26 @@ private:
         step(node);
     }
 
+    void spoil_file(Node& node) {
+        node.files[kFile] = {.text = "expired", .info = {{"file.example.org"}, "", 2000, 3000}};
+        node.tls->on_files();
+        had_bad_disk_ = true;
+        note(node, "gets an expired file");
+    }
+
+    void lose_disk(Node& node) {
+        const auto has_all = [&node](const Node& each) { return each.is_settled && has_all_of(each, node); };
+        if (!std::ranges::all_of(nodes_, has_all)) return;
+        std::erase_if(later_, [&node](const Later& each) { return each.node == node.id; });
+        node.set = cluster::ReplicatedSet();
+        node.files.clear();
+        had_bad_disk_ = true;
+        is_whole_ = false;
+        note(node, "loses its disk");
+        start(node);
+        step(node);
+    }
+
     void act(Node& node) {
         const auto choice = random_.between(0, 99);
         if (!node.tls) return start(node);
@@ -157,6 +178,10 @@ private:
         } else if (choice < 80) {
             node.tls->on_reload(now_);
             note(node, "reloads");
+        } else if (choice < 82) {
+            lose_disk(node);
+        } else if (choice < 84 && node.is_settled) {
+            spoil_file(node);
         } else {
             replace_file(node);
         }
@@ -215,6 +240,9 @@ private:
         for (const auto& event : events)
             note(node, event.message);
         run_client(node);
+        const auto files = node.tls->files().texts(config_.services.front());
+        const bool has_valid_file = !files.empty() && files.front().pem != "expired";
+        expect(!std::exchange(node.had_valid_file, has_valid_file) || has_valid_file, node, "loses its valid file");
         const auto& secrets = node.tls->ticket_secrets();
         expect(!secrets.empty(), node, "has no ticket key");
         if (secrets.empty() || std::exchange(node.encrypts, secrets.front()) == secrets.front()) return;
@@ -281,7 +309,8 @@ private:
                        "has an expired certificate");
             state::Troubles troubles;
             node.tls->add_troubles(troubles);
-            expect(troubles.acme.starts_with("bad") && troubles.certificate.empty(), node, "has the wrong alerts");
+            expect(troubles.acme.starts_with("bad") && (had_bad_disk_ || troubles.certificate.empty()), node,
+                   "has the wrong alerts");
         }
     }
 
@@ -298,7 +327,7 @@ private:
     std::vector<Node> nodes_;
     std::list<Later> later_;
     std::size_t preferred_ = 0;
-    bool is_ca_down_ = false, had_partition_ = false, is_whole_ = true;
+    bool is_ca_down_ = false, had_partition_ = false, had_bad_disk_ = false, is_whole_ = true;
     std::map<std::string, std::vector<Time>> refused_;
     std::int64_t replacements_ = 0;
     std::uint64_t steps_ = 0;

@@ -23,7 +23,7 @@ void Director::offer_certificates(Time now, const ConfigLoaded& candidate) {
 }
 
 CertificateFiles Director::certificates_after(const Reload& reload) const {
-    return tls_.preview(replica_.shared(), reload.candidate->files.certificates);
+    return tls_.preview(replica_.shared(), reload.candidate->files.certificates, reload.missing_files());
 }
 
 void Director::derive_tls(Time now, const Observed& observed) {
@@ -41,7 +41,11 @@ void Director::derive_tls(Time now, const Observed& observed) {
                    .is_shared = replica_.is_shared_everywhere(),
                    .is_serving = desired_.is_serving() && !is_applying(),  // an order needs the files of an apply
                    .is_master = is_any_master,
-                   .key_generation = replica_.key_generation()};
+                   .key_generation = replica_.key_generation(),
+                   .removed = replica_.removed()};
+    facts.members.emplace();
+    for (const auto& member : replica_.members())
+        facts.members->insert(member.id);
     std::vector<events::Event> events;
     if (!tls_.update(now, observed.wall_seconds, replica_.shared(), std::move(facts), config, files_.certificates,
                      events))

@@ -4,6 +4,8 @@
 #pragma once
 
 #include <algorithm>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -20,6 +22,8 @@ struct TlsFacts {
     bool is_serving = true;
     bool is_master = true;             // it is master of a virtual router, or there is none
     std::uint64_t key_generation = 0;  // rises when the key of the cluster changes or a member is removed
+    std::optional<std::set<std::uint64_t>> members{};  // the others, also those that are away; absent: not known
+    std::set<std::uint64_t> removed{};                 // by the operator
 
     [[nodiscard]] bool reaches(std::uint64_t director) const { return std::ranges::count(connected, director) != 0; }
     friend bool operator==(const TlsFacts&, const TlsFacts&) = default;

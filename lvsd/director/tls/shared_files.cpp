@@ -4,28 +4,40 @@
 #include <tuple>
 #include <utility>
 
-#include "lvsd/base/host.hpp"
-
 namespace lvs::director {
 namespace {
 
 constexpr Duration kUntilFileIsRead = std::chrono::seconds(30);  // lvsd reads its files more often than this
 
-auto precedence_of(const cluster::Item<SharedFile>& item) {
-    return std::tuple(item.value.rank, item.value.info.begins, item.value.info.expires, item.blob->hash,
-                      ~item.value.owner);
+bool is_orphan(const SharedFile& file, const TlsFacts& facts) {
+    if (file.owner == SharedFile::kNobody) return true;
+    return file.owner != facts.id && facts.members && !facts.members->contains(file.owner);
 }
 
-// A name of the certificate that no file covers; empty: there is none.
-std::string uncovered_name(const CertificateFiles& files, const proxy::CertificateInfo& info) {
-    for (const auto& name : info.names) {
-        const auto covers = [&name](const auto& entry) {
-            const auto& names = entry.second.info.names;
-            return std::ranges::count(names, name) + std::ranges::count(names, wildcard_of(name)) != 0;
-        };
-        if (std::ranges::none_of(files.files(), covers)) return name;
+SharedFile as_orphan(SharedFile file) {
+    file.owner = SharedFile::kNobody;
+    file.is_removed = true;
+    return file;
+}
+
+bool share_a_name(const proxy::CertificateInfo& a, const proxy::CertificateInfo& b) {
+    return a.names == b.names || std::ranges::any_of(a.names, [&b](const auto& name) { return has_name(b, name); }) ||
+           std::ranges::any_of(b.names, [&a](const auto& name) { return has_name(a, name); });
+}
+
+// The rank of a new item among the `items` of its path; 0 is the last. A certificate for other names is no renewal.
+std::uint64_t rank_among(const std::vector<cluster::Item<SharedFile>>& items, const cluster::Item<SharedFile>& next,
+                         bool is_changed) {
+    std::uint64_t highest = 0, of_same_text = 0;
+    bool has_others = false, is_renewal = false;
+    for (const auto& item : items) {
+        highest = std::max(highest, item.value.rank);
+        if (item.blob->hash == next.blob->hash) of_same_text = std::max(of_same_text, item.value.rank);
+        if (item.value.owner == next.value.owner) continue;
+        has_others = true;
+        is_renewal |= is_changed && share_a_name(item.value.info, next.value.info);
     }
-    return {};
+    return is_renewal || !has_others ? highest + 1 : of_same_text;
 }
 
 }  // namespace
@@ -37,38 +49,102 @@ SharedFiles::Paths SharedFiles::by_path(const cluster::ReplicatedSet& set) {
     return out;
 }
 
-std::optional<SharedFile> SharedFiles::missing_item(const Items& items, const TlsFacts& facts,
-                                                    const CertificateFiles& local, const std::string& path) const {
+Grade SharedFiles::grade_of(const CertificateFiles& local, const SharedFile& file) {
+    return local.grade_of(file.info, file.is_self_signed);
+}
+
+SharedFiles::Merit SharedFiles::merit_of(const CertificateFiles& local, const SharedFile& file) {
+    const auto hosts = local.count_hosts(file.info);
+    return {hosts != 0, grade_of(local, file), hosts};
+}
+
+// The key of a removed director may have leaked, so its successor need not be newer.
+bool SharedFiles::is_superseded(const Item& orphan, const Paths& paths, const TlsFacts& facts,
+                                const CertificateFiles& local) {
+    const auto& lost = orphan.value;
+    const auto patterns = local.patterns_of(lost.path);
+    const auto is_successor = [&](const SharedFile& file) {
+        if (grade_of(local, file) == Grade::invalid || (file.is_self_signed && !lost.is_self_signed)) return false;
+        if (patterns.empty() || !std::ranges::includes(local.patterns_of(file.path), patterns)) return false;
+        if (facts.removed.contains(lost.owner)) return true;
+        const bool is_newer = file.info.begins > lost.info.begins;
+        if (file.path != lost.path) return is_newer;
+        // A rebuilt director may bring a new certificate from its CA, which has no rank yet.
+        return file.rank > lost.rank || (file.rank == 0 && is_newer && !file.is_self_signed);
+    };
+    auto open = lost.info.names;
+    for (const auto& [path, items] : paths)
+        for (const auto& item : items) {
+            if (item.value.is_removed || is_orphan(item.value, facts)) continue;
+            if (path == lost.path && item.blob->hash == orphan.blob->hash && item.value.rank >= lost.rank) return true;
+            if (!share_a_name(item.value.info, lost.info) || !is_successor(item.value)) continue;
+            std::erase_if(open, [&item](const auto& name) { return has_name(item.value.info, name); });
+            if (open.empty()) return true;
+        }
+    return false;
+}
+
+SharedFiles::Items SharedFiles::with_own(Items items, const TlsFacts& facts, const CertificateFiles& local,
+                                         const std::string& path) const {
     const auto& file = local.files_.at(path);
-    if (file.text.empty()) return std::nullopt;
-    const auto is_known = [this](const std::string& pattern) { return known_patterns_.contains(pattern); };
-    bool is_new = !known_paths_.contains(path) && std::ranges::any_of(local.patterns_of(path), is_known);
-    SharedFile out{path, facts.id, facts.name, 0, file.info, local.is_removed(path)};
-    for (const auto& item : items) {
-        if (item.value.owner != facts.id) continue;
-        out.rank = item.value.rank;
-        if (item.blob->text == file.text)
-            return item.value.is_removed == out.is_removed ? std::nullopt : std::optional(out);
-        is_new = true;
+    if (file.text.empty()) return items;
+    const auto own = std::ranges::find(items, facts.id, [](const Item& item) { return item.value.owner; });
+    if (own != items.end() && own->blob->text == file.text) {
+        if (std::exchange(own->value.is_removed, local.is_removed(path)) != local.is_removed(path)) own->id = {};
+        return items;
     }
-    for (const auto& item : items)
-        out.rank = std::max(out.rank, item.value.rank + (is_new ? 1 : 0));
-    return out;
+    const auto is_known = [this](const std::string& pattern) { return known_patterns_.contains(pattern); };
+    const bool has_appeared = !known_paths_.contains(path) && std::ranges::any_of(local.patterns_of(path), is_known);
+    Item next{{},
+              {},
+              {path, facts.id, facts.name, 0, file.info, local.is_removed(path), file.is_self_signed},
+              cluster::make_blob(file.text)};
+    next.value.rank = rank_among(items, next, own != items.end() || has_appeared);
+    if (own != items.end()) {
+        const auto grade = local.grade_of(file);
+        const bool is_useless =
+            grade == Grade::invalid || (grade == Grade::placeholder && !share_a_name(file.info, own->value.info));
+        if (is_useless && grade < grade_of(local, own->value))
+            *own = {{}, {}, as_orphan(own->value), own->blob};
+        else
+            items.erase(own);
+    }
+    items.push_back(std::move(next));
+    return items;
 }
 
 void SharedFiles::publish(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts, const CertificateFiles& local,
-                          const std::set<std::string>& except) const {
+                          const std::set<std::string>& except) {
     auto paths = by_path(set);
     for (const auto& [path, file] : local.files_) {
-        const auto item = except.contains(path) ? std::nullopt : missing_item(paths[path], facts, local, path);
-        if (!item) continue;
-        for (const auto& former : paths[path])
-            if (former.value.owner == facts.id) set.erase(former.id);
-        set.add(now, *item, cluster::make_blob(file.text));
+        if (except.contains(path)) continue;
+        const auto wanted = with_own(paths[path], facts, local, path);
+        for (const auto& item : paths[path])
+            if (std::ranges::count(wanted, item.id, &Item::id) == 0) set.erase(item.id);
+        for (const auto& item : wanted)
+            if (item.id == cluster::ItemId{}) written_.insert(set.add(now, item.value, item.blob));
     }
 }
 
-void SharedFiles::use(CertificateFiles& out, const cluster::Item<SharedFile>& item) {
+// If a member sends an item of this director that is not known here, then this director has lost its state. The first
+// call comes before any member has sent something. So two directors that both lack a file do not rely on each other.
+void SharedFiles::mark_lost_files(cluster::ReplicatedSet& set, const TlsFacts& facts, const CertificateFiles& local) {
+    const auto known = std::exchange(written_, {});
+    for (auto item : set.all<SharedFile>()) {
+        auto& file = item.value;
+        if (file.owner != facts.id || !item.blob) continue;
+        const bool is_lost = has_begun_ ? !known.contains(item.id) : local.patterns_of(file.path).empty();
+        const bool is_missing = !has_begun_ && !local.files_.contains(file.path);
+        if (is_lost || is_missing) {
+            file.is_removed = true;
+            set.erase(item.id);
+            item.id = set.add(item.added, is_lost ? as_orphan(file) : file, item.blob);
+        }
+        written_.insert(item.id);
+    }
+}
+
+void SharedFiles::use(CertificateFiles& out, const Item& item) {
     const auto& path = item.value.path;
     for (const auto& pattern : out.patterns_of(path)) {
         auto& paths = out.found_[pattern];
@@ -80,50 +156,104 @@ void SharedFiles::use(CertificateFiles& out, const cluster::Item<SharedFile>& it
     if (found == out.files_.end()) return;
     auto& file = found->second;
     file = {file.stamp, item.blob->text, item.value.info, file.fault, false, item.value.owner_name};
+    file.is_self_signed = item.value.is_self_signed;
+    if (item.value.is_removed) file.holders = {SharedFile::kNobody};
+}
+
+// `items` are those of one path, and not empty.
+void SharedFiles::use_best(CertificateFiles& out, const Items& items, const TlsFacts& facts,
+                           const CertificateFiles& local) {
+    const auto best = std::ranges::max(items, {}, [&local](const Item& item) {
+        const auto& each = item.value;
+        return std::tuple(merit_of(local, each), each.rank, each.info.begins, each.info.expires, item.blob->hash,
+                          ~each.owner);
+    });
+    const auto& path = best.value.path;
+    auto copies = items;
+    std::erase_if(copies,
+                  [&](const Item& item) { return item.value.is_removed || item.blob->hash != best.blob->hash; });
+    use(out, best.value.is_removed && !copies.empty() ? copies.front() : best);
+    if (!out.files_.contains(path)) return;
+    auto& file = out.files_.at(path);
+    for (const auto& copy : copies)
+        file.holders.insert(copy.value.owner);
+    if (local.is_removed(path) && !copies.empty()) {
+        file.fault.clear();
+        out.gone_.erase(path);
+    }
+    // A stale copy is no fault. A file that the operator may expect to be in use is one.
+    for (const auto& item : items) {
+        const auto& own = item.value;
+        if (own.owner != facts.id || own.is_removed || item.blob->hash == best.blob->hash || !file.fault.empty())
+            continue;
+        if (own.rank != 0 && own.rank < best.value.rank) continue;
+        const auto unused =
+            "; lvsd uses the one from " + best.value.owner_name + ". Put the right file on all directors";
+        if (grade_of(local, own) == Grade::invalid)
+            file.fault = "the certificate has expired, or is not valid yet" + unused;
+        else if (merit_of(local, own) < merit_of(local, best.value))
+            file.fault = "the certificate is self-signed, or lacks the host of a route" + unused;
+        else if (own.info.begins > best.value.info.begins)
+            file.fault = "the cluster had another certificate first" + unused;
+    }
+    const auto is_orphaned = [&facts](const Item& item) { return is_orphan(item.value, facts); };
+    const bool is_needed = !file.info.names.empty() && (local.hosts_.empty() || local.count_hosts(file.info) != 0);
+    if (is_orphaned(best) && std::ranges::all_of(copies, is_orphaned) && is_needed && file.fault.empty())
+        out.gone_.emplace(path, file.info.names.front());
+}
+
+std::string SharedFiles::uncovered_name(const CertificateFiles& files, const TlsFacts& facts, const SharedFile& lost) {
+    const auto is_reachable = [&facts](std::uint64_t holder) { return holder == facts.id || facts.reaches(holder); };
+    for (const auto& name : lost.info.names) {
+        const auto covers = [&](const auto& entry) {
+            const auto& file = entry.second;
+            return has_name(file.info, name) && files.grade_of(file) >= grade_of(files, lost) &&
+                   std::ranges::any_of(file.holders, is_reachable);
+        };
+        if (std::ranges::none_of(files.files(), covers)) return name;
+    }
+    return {};
 }
 
 CertificateFiles SharedFiles::merged(Paths paths, const TlsFacts& facts, const CertificateFiles& local,
-                                     bool is_reload) const {
+                                     MissingFiles missing) const {
     auto out = local;
     for (const auto& [path, file] : local.files_)
-        if (auto item = missing_item(paths[path], facts, local, path))
-            paths[path].push_back({{}, {}, *std::move(item), cluster::make_blob(file.text)});
+        paths[path] = with_own(std::move(paths[path]), facts, local, path);
     Items removed;
-    for (auto& [path, items] : paths) {
-        const auto own = std::ranges::find(items, facts.id, [](const auto& item) { return item.value.owner; });
-        if (own != items.end() && !local.files_.contains(path)) {
-            if (items.size() == 1 && (!has_begun_ || in_use_.files_.contains(path))) removed.push_back(*own);
-            items.erase(own);
+    for (const auto& [path, items] : paths) {
+        Items usable;
+        for (const auto& item : items) {
+            if (item.value.owner == facts.id && !local.files_.contains(path)) {
+                if (!has_begun_ || in_use_.files_.contains(path)) removed.push_back(item);
+            } else if (!is_orphan(item.value, facts) ||
+                       (item.value.info.expires >= local.now_ && !is_superseded(item, paths, facts, local))) {
+                usable.push_back(item);
+            }
         }
-        if (items.empty()) continue;
-        const auto best = std::ranges::max(items, {}, precedence_of);
-        const auto copy = std::ranges::find_if(items, [&](const auto& item) {
-            return item.value.owner != facts.id && !item.value.is_removed && item.blob->hash == best.blob->hash;
-        });
-        const bool has_copy = local.is_removed(path) && copy != items.end();
-        use(out, has_copy ? *copy : best);
-        if (!has_copy) continue;
-        out.files_.at(path).fault.clear();
-        out.gone_.erase(path);
+        if (!usable.empty()) use_best(out, usable, facts, local);
     }
     // The same guards as in CertificateReader, for files that were removed while lvsd did not run.
     const auto has_no_file = [&local](const std::string& pattern) {
         return !local.found_.contains(pattern) || local.found_.at(pattern).empty();
     };
     for (const auto& item : removed) {
-        const auto patterns = local.patterns_of(item.value.path);
-        const auto name = uncovered_name(out, item.value.info);
-        if (patterns.empty() || name.empty() || (is_reload && std::ranges::none_of(patterns, has_no_file))) continue;
-        use(out, item);
-        out.gone_.emplace(item.value.path, name);
+        const auto& path = item.value.path;
+        const auto patterns = local.patterns_of(path);
+        const auto name = uncovered_name(out, facts, item.value);
+        if (patterns.empty() || name.empty()) continue;
+        if (missing == MissingFiles::remove && std::ranges::none_of(patterns, has_no_file)) continue;
+        use_best(out, paths.at(path), facts, local);
+        out.gone_.emplace(path, name);
     }
     out.update_faults();
     return out;
 }
 
 CertificateFiles SharedFiles::preview(const cluster::ReplicatedSet& set, const TlsFacts& facts,
-                                      const CertificateFiles& candidate) const {
-    return merged(by_path(set), facts, candidate, true);
+                                      CertificateFiles candidate, MissingFiles missing) const {
+    candidate.now_ = std::max(candidate.now_, in_use_.now_);
+    return merged(by_path(set), facts, candidate, missing);
 }
 
 // update() shares the files in force. Both would otherwise overwrite each other's item.
@@ -135,24 +265,14 @@ void SharedFiles::offer(Time now, cluster::ReplicatedSet& set, const TlsFacts& f
             spared_[path] = now + (in_use_.patterns_of(path).empty() ? kUnusedLife : kUntilFileIsRead);
 }
 
-void SharedFiles::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, const TlsFacts& facts,
-                         const CertificateFiles& local) {
-    if (facts.is_settled) publish(now, set, facts, local, {});  // a rank must exceed those of the other directors
-    in_use_ = merged(by_path(set), facts, local, std::exchange(is_reloaded_, false) && has_begun_);
-    in_use_.now_ = wall;
-    in_use_.update_faults();
-    has_begun_ = true;
-    if (!facts.is_settled) return;
-    known_patterns_ = local.patterns_;
-    known_paths_.clear();
-    for (const auto& [path, file] : local.files_)
-        if (!file.text.empty()) known_paths_.insert(path);
+void SharedFiles::erase_unused(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts,
+                               const CertificateFiles& local) {
+    const auto paths = by_path(set);
     std::map<std::string, Time> spared;
-    set.erase_if<SharedFile>([&](const auto& item) {
+    set.erase_if<SharedFile>([&](const Item& item) {
         const auto& file = item.value;
-        // A director that is gone for good cannot erase its items.
-        if (file.owner != facts.id)
-            return !facts.reaches(file.owner) && file.info.expires < wall && now - item.added >= kUnusedLife;
+        if (!item.blob) return false;  // a member may still have it
+        if (file.owner != facts.id) return is_orphan(file, facts) && is_superseded(item, paths, facts, local);
         if (local.files_.contains(file.path) || in_use_.gone_.contains(file.path)) return false;
         auto until = local.patterns_of(file.path).empty() ? now + kUnusedLife : now;
         if (const auto found = spared_.find(file.path); found != spared_.end()) until = found->second;
@@ -160,6 +280,22 @@ void SharedFiles::update(Time now, std::int64_t wall, cluster::ReplicatedSet& se
         return until <= now;
     });
     spared_ = std::move(spared);
+}
+
+void SharedFiles::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, const TlsFacts& facts,
+                         CertificateFiles local) {
+    local.now_ = wall;
+    mark_lost_files(set, facts, local);
+    if (facts.is_settled) publish(now, set, facts, local, {});  // a rank must exceed those of the other directors
+    in_use_ = merged(by_path(set), facts, local, has_begun_ ? missing_ : MissingFiles::retain);
+    missing_ = MissingFiles::retain;
+    has_begun_ = true;
+    if (!facts.is_settled) return;
+    known_patterns_ = local.patterns_;
+    known_paths_.clear();
+    for (const auto& [path, file] : local.files_)
+        if (!file.text.empty()) known_paths_.insert(path);
+    erase_unused(now, set, facts, local);
 }
 
 }  // namespace lvs::director

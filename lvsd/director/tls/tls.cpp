@@ -30,6 +30,15 @@ std::vector<std::string> hosts_to_order(const model::Acme& acme, const model::Vi
     return out;
 }
 
+// They can change with the date and with the files of other directors, while all texts stay the same.
+std::uint64_t served_names(const model::Config& config, const CertificateFiles& files) {
+    std::uint64_t out = 0;
+    for (const auto& service : config.services)
+        for (const auto& text : files.texts(service))
+            out = mixed(out + hash_of(cluster::encode(text.names)));
+    return out;
+}
+
 // Listens on port 80 where no service of the configuration does. It redirects the hosts that have port 443.
 proxy::Service challenge_service(const model::Config& config) {
     proxy::Service out;
@@ -76,8 +85,8 @@ events::Event renewal_event(const state::Certificate& certificate, bool is_first
 
 }  // namespace
 
-void Tls::on_reload(Time now) {
-    files_.on_reload();
+void Tls::on_reload(Time now, MissingFiles missing) {
+    files_.on_reload(missing);
     if (std::exchange(has_config_, true)) orders_.on_reload(now);
     deadline_ = Time{};
 }
@@ -107,6 +116,7 @@ bool Tls::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, TlsFa
     orders_.update(now, wall, set, facts_, events);
     tickets_.update(now, set, facts_, ends_tls);
     describe(events);
+    if (const auto served = served_names(config, files()); std::exchange(served_, served) != served) ++generation_;
     seen_ = tls_generation(set);
     const bool was_used = std::exchange(is_used_, ends_tls || seen_ != 0);
     deadline_ = is_used_ ? std::min(orders_.deadline(), now + kTlsPoll) : Time::max();

@@ -21,8 +21,8 @@ class Tls {
 public:
     explicit Tls(std::string seed) : tickets_(std::move(seed)) {}  // secret random bytes
 
-    void on_reload(Time now);                // also for the first configuration
-    void on_files() { deadline_ = Time{}; }  // the local files have changed
+    void on_reload(Time now, MissingFiles missing = MissingFiles::remove);  // also for the first configuration
+    void on_files() { deadline_ = Time{}; }                                 // the local files have changed
     void on_report(AcmeReported reported);
     // Shares the files of a configuration before the other directors plan it.
     void offer(Time now, cluster::ReplicatedSet& set, const CertificateFiles& candidate);
@@ -32,8 +32,9 @@ public:
     [[nodiscard]] Time deadline() const { return deadline_; }
 
     [[nodiscard]] const CertificateFiles& files() const { return files_.in_use(); }
-    [[nodiscard]] CertificateFiles preview(const cluster::ReplicatedSet& set, const CertificateFiles& candidate) const {
-        return files_.preview(set, facts_, candidate);
+    [[nodiscard]] CertificateFiles preview(const cluster::ReplicatedSet& set, const CertificateFiles& candidate,
+                                           MissingFiles missing = MissingFiles::remove) const {
+        return files_.preview(set, facts_, candidate, missing);
     }
     // Adds certificates and challenges to the services, and a service for port 80 if the CA needs one.
     [[nodiscard]] std::vector<proxy::Service> complete(std::vector<proxy::Service> services,
@@ -56,6 +57,7 @@ private:
     bool has_config_ = false, is_used_ = false;
     std::uint64_t seen_ = 0, generation_ = 0;   // `seen_`: the generation of our items in the set
     std::map<std::string, std::string> texts_;  // in use, by path or host
+    std::uint64_t served_ = 0;                  // a hash of the names that the files serve, in their order
     proxy::Challenges challenges_;
     std::set<std::string> faults_;  // events have reported them
     std::vector<state::Certificate> shown_;

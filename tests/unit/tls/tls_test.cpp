@@ -20,6 +20,17 @@ CertificateFiles::File file(const std::string& text, const std::string& name = "
     return {.text = text, .info = {{name}, "CA", kWall + days * kOneDay, kWall + (90 + days) * kOneDay}};
 }
 
+CertificateFiles::File self_signed(const std::string& name) {
+    auto out = file("self-signed", name);
+    out.is_self_signed = true;
+    return out;
+}
+
+std::vector<CertificateFiles::File> bad_files() {
+    return {file("expired", "a.example.org", -99), file("early", "a.example.org", 9), file("other", "b.example.org"),
+            self_signed("localhost"), self_signed("a.example.org")};
+}
+
 model::Config site(std::vector<std::string> patterns) {
     model::Config out;
     auto& service = out.services.emplace_back();
@@ -69,6 +80,16 @@ protected:
         side.tls.on_reload(now_);
         settle();
     }
+    // It keeps its identity, and loses its state.
+    void rebuild(Side& side, Disk disk) {
+        side.disk = std::move(disk);
+        side.set.reset(static_cast<std::uint64_t>(wall()));
+        side.tls = Tls("another seed");
+        side.facts.is_settled = false;
+        update(side);
+        side.facts.is_settled = true;
+        settle();
+    }
     [[nodiscard]] std::int64_t wall() const { return kWall + now_.time_since_epoch() / 1s; }
     void report(Side& side, acme::Report report) {
         ASSERT_NE(side.tls.job(), nullptr);
@@ -110,6 +131,86 @@ TEST_F(Pair, TheStaleFileOfADirectorThatJoinsDoesNotCount) {
     b_.set.reset(7);
     settle();
     EXPECT_THAT(b_.texts(), ElementsAre("new"));
+}
+
+TEST_F(Pair, ABadFileDisplacesNoGoodOneAndIsAnAlert) {
+    a_.disk = b_.disk = {{"/tls/a.pem", file("good", "a.example.org", -9)}};
+    settle();
+    for (const auto& bad : bad_files()) {
+        b_.disk = {{"/tls/a.pem", bad}};
+        settle();
+        EXPECT_THAT(a_.texts(), ElementsAre("good"));
+        EXPECT_THAT(b_.texts(), ElementsAre("good"));
+        EXPECT_EQ(a_.troubles().certificate, "");
+        EXPECT_THAT(b_.troubles().certificate, HasSubstr("lvsd uses the one from"));
+    }
+}
+
+TEST_F(Pair, ABadFileAtAnotherPathGetsNoClientOfAGoodOne) {
+    a_.disk = {{"/tls/z.pem", file("good", "*.example.org")}};
+    for (const auto& bad : {file("expired", "a.example.org", -99), self_signed("a.example.org")}) {
+        b_.disk = {{"/tls/a.pem", bad}};
+        settle();
+        using Text = proxy::CertificateText;
+        EXPECT_THAT(a_.tls.files().texts(a_.config.services.front()),
+                    ElementsAre(Text{"good", {"*.example.org"}}, Text{bad.text}));
+    }
+}
+
+TEST_F(Pair, ARebuiltDirectorErasesNothingUntilItHasASuccessor) {
+    std::vector<Disk> disks{
+        {}, {{"/tls/z.pem", file("z", "z.example.org")}}, {{"/tls/a.pem", file("stale", "a.example.org", -9)}}};
+    for (const auto& bad : bad_files())
+        disks.push_back({{"/tls/a.pem", bad}});
+    for (const auto& disk : disks) {
+        a_.disk = {{"/tls/a.pem", file("good")}};
+        settle();
+        rebuild(a_, disk);
+        restart(a_);
+        a_.tls.on_reload(now_);
+        settle(3h);
+        EXPECT_EQ(a_.texts().at(0) + b_.texts().at(0), "goodgood");
+        EXPECT_THAT(b_.troubles().certificate, HasSubstr("the file is gone"));
+    }
+    a_.disk = {{"/tls/a.pem", file("renewed")}};
+    settle();
+    for (const auto& item : b_.set.all<SharedFile>())
+        EXPECT_NE(item.blob->text, "good");
+    EXPECT_EQ(b_.troubles().certificate, "");
+}
+
+TEST_F(Pair, AStartWithAnEmptyConfigurationErasesNothing) {
+    a_.disk = {{"/tls/a.pem", file("good")}};
+    settle();
+    a_.config = {};
+    restart(a_);
+    settle(3h);
+    EXPECT_THAT(b_.texts(), ElementsAre("good"));
+}
+
+TEST_F(Pair, TwoDirectorsThatStartWithoutTheFileDoNotRelyOnEachOther) {
+    a_.disk = b_.disk = {{"/tls/a.pem", file("good")}};
+    settle();
+    for (auto* side : {&a_, &b_}) {
+        side->disk.clear();
+        side->facts.connected.clear();
+        side->tls = Tls("another seed");
+        update(*side);
+    }
+    settle();
+    EXPECT_THAT(b_.texts(), ElementsAre("good"));
+}
+
+TEST_F(Pair, TheFileOfARemovedMemberServesUntilItHasASuccessor) {
+    b_.disk = {{"/tls/a.pem", file("leaked")}};
+    settle();
+    a_.facts = {.id = 1, .members = std::set<std::uint64_t>(), .removed = {2}};
+    update(a_);
+    EXPECT_THAT(a_.texts(), ElementsAre("leaked"));
+    a_.disk = {{"/tls/b.pem", file("older", "a.example.org", -9)}};
+    update(a_);
+    EXPECT_THAT(a_.texts(), ElementsAre("older"));
+    EXPECT_EQ(a_.set.all<SharedFile>().size(), 1U);
 }
 
 TEST_F(Pair, ARemovedFileGoesUnlessAHostNeedsIt) {

@@ -66,7 +66,11 @@ void CertificateReader::read(const std::string& path, CertificateFiles::File& fi
     else if (text->size() > proxy::wire::kMaxCertificate)
         file.fault = fmt::format("the file has more than {} bytes", proxy::wire::kMaxCertificate);
     else if (const auto certificate = proxy::read_certificate(*text))
-        file = {.stamp = file.stamp, .text = *text, .info = certificate->info, .key_type = certificate->key_type()};
+        file = {.stamp = file.stamp,
+                .text = *text,
+                .info = certificate->info,
+                .key_type = certificate->key_type(),
+                .is_self_signed = X509_self_signed(certificate->first.get(), 0) == 1};
     else
         file.fault = certificate.error().context;
 }
@@ -145,7 +149,7 @@ std::vector<config::Diagnostic> certificate_warnings(const model::Config& config
         out.push_back({path, 0, 0, fault});
     cluster::ReplicatedSet shared;
     if (const auto store = cluster::read_store(state_dir).store; shared.merge(store.taken, store.shared))
-        files = SharedFiles().preview(shared, {}, files);
+        files = SharedFiles().preview(shared, {.id = store.owner.director}, files, MissingFiles::remove);
     for (const auto& fault : files.faults())
         out.push_back({path, 0, 0, fault});
     if (std::ranges::any_of(config.services, &model::VirtualService::acme) && ::access("/usr/bin/uacme", X_OK) != 0)
