@@ -1,0 +1,186 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Members whose disk is lost, damaged, copied or half written. The others lose nothing, and they themselves only what is broken."""
+
+import os
+import shutil
+import ssl
+
+import pytest
+
+from _tls import Client, self_signed
+from labkit import topology
+from labkit.director import Member, wait_connected
+from labkit.waiting import wait_for
+
+LAB = {"size": "short"}
+
+NETWORK = topology.dr(directors=3, servers=1, clients=1)
+WWW, SERVER = "www.example.org", "site/127.0.0.1:81"
+SITE = f"""[virtual_service.site]
+address = "127.0.0.1:443"
+certificates = ["/proc/self/cwd/*.pem"]
+routes = [{{ host = "{WWW}", respond = 200 }}, {{ servers = ["127.0.0.1:81"] }}]
+"""
+ROUTER = f'[virtual_router.web]\ninterface = "eth0"\nvrid = 51\naddresses = ["{NETWORK.vip}/24"]\n'
+
+
+@pytest.fixture
+def cluster(make_cluster):
+    return make_cluster(NETWORK)
+
+
+def put_certificate(node, host=WWW, name="www.pem") -> bytes:
+    text = self_signed(node.directory / name, f"DNS:{host}").read_text()
+    return ssl.PEM_cert_to_DER_cert(text[text.index("-----BEGIN CERTIFICATE"):])
+
+
+def wait_served(member, certificate):
+    wait_for(lambda: Client(member.node, "127.0.0.1").certificate(WWW) == certificate, 20, f"{member.node.name} serves the certificate")
+
+
+def pair(cluster, text=SITE):
+    """Only the first one has the file of the certificate."""
+    certificate = put_certificate(cluster["d1"])
+    first, second = Member(cluster["d1"], text).start(), Member(cluster["d2"], "").start()
+    second.join(first.invitation())
+    wait_served(second, certificate)
+    return first, second, certificate
+
+
+def rebuild(member):
+    assert member.stop() == 0
+    shutil.rmtree(member.state)
+    (member.node.directory / "www.pem").unlink()
+    return member.start()
+
+
+def alerts(member, field="evidence"):
+    return "\n".join(each[field] for each in member.status()["daemon"]["concerns"])
+
+
+def start_with(member, *prefix, name=None):
+    member.process = member.node.start("lvsd", [*prefix, "lvsd", "--config", member.config, "--socket", member.socket,
+                                                "--state-dir", member.state, "--name", name or member.node.name])
+    wait_for(lambda: member.status().get("cluster", {}).get("history"), 20, "it takes commands")
+
+
+def test_a_rebuilt_director_deletes_no_key(cluster):
+    first, second, certificate = pair(cluster)
+    rebuild(first).join(second.invitation())
+    first.lvsctl("apply", "--force")
+    for member in (first, second):
+        wait_served(member, certificate)
+        assert "the file is gone" in alerts(member)
+    renewed = put_certificate(first.node)
+    first.lvsctl("reload")
+    wait_served(second, renewed)
+    wait_for(lambda: first.alerts() == second.alerts() == [], 20, "the alert ends")
+
+
+def test_a_join_in_the_wrong_direction_needs_force_and_is_not_advised(cluster):
+    first, second, _ = pair(cluster, ROUTER + SITE)
+    second.config.write_text(ROUTER + SITE + "# newer\n")
+    second.lvsctl("apply")
+    second.lvsctl("weight", SERVER, "5")
+    rebuild(first)
+    for member in (first, second):
+        wait_for(lambda: "another key" in alerts(member, "what"), 20, "it hears the other one")
+    advice = [each.lvsctl("doctor", check=False).stdout for each in (first, second)]
+    said = second.join(first.invitation(), status=1)
+    assert all(each in said for each in ("its history", "overrides", "private keys", "--force"))
+    assert len(second.json("history")) == 2
+    assert ["cluster join" in each for each in advice] == [True, False] and "cluster init" not in "".join(advice)
+
+
+def test_the_placeholder_of_a_new_member_is_not_served(cluster):
+    certificate = put_certificate(cluster["d1"])
+    first = Member(cluster["d1"], SITE).start()
+    put_certificate(cluster["d2"], "localhost")
+    second = Member(cluster["d2"], SITE).start()
+    second.join(first.invitation())
+    wait_served(second, certificate)
+    put_certificate(second.node, "localhost")
+    second.lvsctl("apply", "--local", "--force")
+    first.lvsctl("weight", SERVER, "5")  # it returns after both have exchanged their states
+    for member in (first, second):
+        wait_served(member, certificate)
+    assert "lvsd uses the one from d1" in alerts(second) and first.alerts() == []
+
+
+def test_the_certificate_of_a_removed_member_gives_way(cluster):
+    first, second, certificate = pair(cluster)
+    assert first.stop() == 0
+    second.lvsctl("cluster", "remove", "d1")
+    wait_served(second, certificate)
+    successor = put_certificate(second.node, name="www2.pem")
+    second.lvsctl("reload")
+    wait_served(second, successor)
+
+
+def test_a_damaged_file_costs_only_itself(cluster):
+    first, second, certificate = pair(cluster, SITE + "# former\n")
+    first.config.write_text(SITE + "# current\n")
+    first.lvsctl("apply")
+    assert first.stop() == 0
+    for content in (b"lvsd cluster", b"# current", b"# former", b"PRIVATE KEY"):
+        assert second.stop() == 0
+        min(each for each in (second.state / "cluster").iterdir() if content in each.read_bytes()).write_text("damaged")
+        second.start()
+        if content == b"PRIVATE KEY":
+            first.start()
+        wait_served(second, certificate)
+        assert "cannot be used (moved to" in alerts(second)
+        assert second.json("history")[-1]["number"] == 2 and "# current" in second.config.read_text()
+
+
+def test_a_start_finishes_an_interrupted_write(cluster):
+    old, new = (cluster["d1"].directory / name for name in ("a.conf", "b.conf"))
+    old.write_text('[virtual_service.shop]\naddress = "127.0.0.1:80"\nroutes = [{ respond = 200 }]\n')
+    alone = Member(cluster["d1"], 'include = ["*.conf"]\n')
+    start_with(alone, "unshare", "--mount")
+    old.rename(new)
+    alone.lvsctl("apply")
+    alone.node.run(["nsenter", "--mount", "--target", alone.process.pid, "mount", "--bind", new, new])  # this lvsd cannot remove it
+    alone.node.start("rollback", ["lvsctl", "--socket", alone.socket, "rollback"])
+    wait_for(lambda: "cannot remove" in alone.log(), 20, "the write stops after its first file")
+    alone.die()
+    alone.node.run(["lvsd", "--check", "--config", alone.config, "--state-dir", alone.state])
+    assert old.exists() and new.exists()
+    alone.start()
+    assert old.exists() and not new.exists() and alone.json("history")[-1]["summary"] == "rollback to 1"
+
+
+@pytest.mark.parametrize("new", ["name", "machine-id"])
+def test_a_clone_is_no_member_until_it_joins(cluster, new):
+    first, second, _ = pair(cluster)
+    assert second.stop() == 0
+    clone, prefix = second, []
+    if new == "name":
+        clone = Member(cluster["d3"], SITE)
+        shutil.copytree(second.state, clone.state)
+    else:
+        (clone.node.directory / "id").write_text(os.urandom(16).hex())
+        prefix = ["unshare", "--mount", "sh", "-c", 'mount --bind id /etc/machine-id && exec "$@"', "sh"]
+    for _ in range(2):
+        start_with(clone, *prefix)
+        assert not clone.json("cluster")["replicates"] and "is a clone" in alerts(clone, "what")
+        clone.lvsctl("weight", SERVER, "5")
+        assert clone.stop() == 0
+    start_with(clone, *prefix)
+    clone.join(first.invitation(), "--force")
+    assert clone.stop() == 0
+    start_with(clone, *prefix)
+    wait_connected([first, clone])
+    assert first.status()["services"][0]["servers"][0]["overrides"] == []
+
+
+def test_a_renamed_director_stays_a_member_and_a_clone_can_begin_its_own_cluster(cluster):
+    first, second, _ = pair(cluster)
+    assert second.stop() == 0
+    clone = Member(cluster["d3"], SITE)
+    shutil.copytree(second.state, clone.state)
+    clone.start().invitation()
+    assert (clone.state / "cluster.key").read_text() != (first.state / "cluster.key").read_text()
+    assert clone.json("cluster")["members"] == []
+    start_with(second, name="renamed")
+    wait_for(lambda: first.connected() == ["renamed"], 20, "it is back")
