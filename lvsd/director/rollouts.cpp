@@ -274,7 +274,9 @@ bool Director::follow_head(Time now) {
                              .role = Reload::Role::follower,
                              .files = head->files});
         return false;
-    } else if (is_history_stored(now)) {  // otherwise a restart would take the files for the operator's
+    } else if (head->lapses() && history_.disk().proposed == 0) {
+        history_.propose(head->files->hash);  // it has missed the rollout, and the files may lapse before a restart
+    } else if (is_history_stored(now)) {      // otherwise a restart would take the files for the operator's
         add(WriteFiles{head->files, known_texts(), replica_.key(), files_.cluster.key_file, head->revision.restricted});
         writing_ = {.key = {}, .entry = *head};
     }
