@@ -11,6 +11,7 @@
 #include <list>
 
 #include "lvsd/director/tls/tls.hpp"
+#include "lvsd/state/alerts.hpp"
 #include "tests/sim/program.hpp"
 #include "tests/sim/random.hpp"
 

@@ -17,6 +17,7 @@
 #include <sstream>
 
 #include "lvsd/dbus/io/dbus.hpp"
+#include "lvsd/state/alerts.hpp"
 #include "tests/unit/state/sample.hpp"
 
 namespace {

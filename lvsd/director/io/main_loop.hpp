@@ -38,6 +38,7 @@
 #include "lvsd/metrics/io/server.hpp"
 #include "lvsd/proxy/io/manager.hpp"
 #include "lvsd/runtime/runtime.hpp"
+#include "lvsd/state/alerts.hpp"
 #include "lvsd/warden/io/handoff.hpp"
 
 namespace lvs::director {

@@ -13,6 +13,7 @@
 #include "lvsd/director/status/traffic.hpp"
 #include "lvsd/engine/engine.hpp"
 #include "lvsd/preflight/preflight.hpp"
+#include "lvsd/state/alerts.hpp"
 #include "lvsd/state/state.hpp"
 #include "vrrp/status.hpp"
 

@@ -14,6 +14,7 @@
 #include "lvsd/director/tls/shared_files.hpp"
 #include "lvsd/director/tls/ticket_keys.hpp"
 #include "lvsd/proxy/service.hpp"
+#include "lvsd/state/alerts.hpp"
 
 namespace lvs::director {
 

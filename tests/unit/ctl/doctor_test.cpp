@@ -6,6 +6,7 @@
 
 #include "../state/sample.hpp"
 #include "lvsd/ctl/doctor/doctor.hpp"
+#include "lvsd/state/alerts.hpp"
 
 namespace lvs::ctl {
 namespace {

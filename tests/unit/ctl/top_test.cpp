@@ -10,6 +10,7 @@
 #include "lvsd/ctl/cells.hpp"
 #include "lvsd/ctl/lists.hpp"
 #include "lvsd/ctl/top/panels.hpp"
+#include "lvsd/state/alerts.hpp"
 
 namespace lvs::ctl {
 namespace {

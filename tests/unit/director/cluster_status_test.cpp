@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "lvsd/base/messages.hpp"
+#include "lvsd/state/alerts.hpp"
 
 namespace lvs::director {
 namespace {

@@ -2,6 +2,7 @@
 //
 // Two directors whose sets are merged by hand. sim/tls_sim.cpp has the faults.
 #include "lvsd/director/tls/tls.hpp"
+#include "lvsd/state/alerts.hpp"
 
 #include <gmock/gmock.h>
 

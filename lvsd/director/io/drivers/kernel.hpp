@@ -19,6 +19,7 @@
 #include "lvsd/director/status/kernel_status.hpp"
 #include "lvsd/director/status/snapshot.hpp"
 #include "lvsd/firewall/io/permits.hpp"
+#include "lvsd/state/alerts.hpp"
 
 namespace lvs::director {
 
