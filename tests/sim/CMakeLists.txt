@@ -46,6 +46,6 @@ lvs_simulator(proxy_sim 300 LIBS lvs_proxy SOURCES proxy_sim.cpp)
 set(tls_sources lvsd/director/tls/acme_orders.cpp lvsd/director/tls/shared_files.cpp lvsd/director/tls/ticket_keys.cpp
     lvsd/director/tls/tls.cpp lvsd/director/certificates.cpp lvsd/cluster/replicated_set.cpp lvsd/state/events.cpp
     lvsd/model/networks.cpp lvsd/model/route_match.cpp lvsd/state/json_write.cpp lvsd/state/names.cpp
-    lvsd/state/utf8.cpp checkers/tls/digests.cpp)
+    lvsd/state/utf8.cpp lvsd/config/report.cpp lvsd/config/foreign_keywords.cpp checkers/tls/digests.cpp)
 list(TRANSFORM tls_sources PREPEND ${PROJECT_SOURCE_DIR}/)
 lvs_simulator(tls_sim 200 LIBS sim_fast SOURCES tls_sim.cpp ${tls_sources})
