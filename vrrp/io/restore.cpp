@@ -176,16 +176,18 @@ void Instance::remove_strays(Time now) {
         check_interface(other.name);
 }
 
-// Does not remove an address with a lifetime (DHCP renews it), the source address of our adverts, or a primary IPv4
-// address with secondaries, whose source address would change.
+// Does not remove an address with a lifetime (DHCP renews it), the source address of our adverts, a primary IPv4
+// address with secondaries, whose source address would change, or the interface's only way into an IPv4 subnet.
 void Instance::remove_stray(Time now, const Link& link, const LinkAddress& stray) {
     const bool is_first = stray.prefix.address.is_v4() && (stray.flags & IFA_F_SECONDARY) == 0;
     const bool has_others =
         is_first && std::ranges::any_of(link.addresses, [&](const LinkAddress& other) {
             return (other.flags & IFA_F_SECONDARY) != 0 && other.prefix.length == stray.prefix.length;
         });
+    const auto is_v4 = [](const LinkAddress& each) { return each.prefix.address.is_v4(); };
+    const bool is_only = is_first && stray.prefix.length < 32 && std::ranges::count_if(link.addresses, is_v4) == 1;
     const bool is_safe =
-        (stray.flags & IFA_F_PERMANENT) != 0 && stray.prefix.address != machine_.source() && !has_others;
+        (stray.flags & IFA_F_PERMANENT) != 0 && stray.prefix.address != machine_.source() && !has_others && !is_only;
     if (!is_safe) return host_.may_emit(now) ? trouble(now, Trouble::stray_left, 0, stray.prefix.address) : void();
     host_.post({.kind = AddressJob::Kind::remove_stray,
                 .router = id_,

@@ -75,6 +75,18 @@ def test_an_address_that_others_depend_on_is_told_and_left(cluster):
     assert holds(d2) and holds(d2, "10.77.0.3")
 
 
+def test_a_backup_keeps_the_only_address_of_an_interface(cluster):
+    """A typo has made the backup's own address a virtual one."""
+    d1, d2 = cluster["d1"], cluster["d2"]
+    for node, own in ((d1, "10.9.0.2"), (d2, "10.9.0.3")):
+        node.run(["sh", "-ec", f"ip link add inside up type veth peer name end; ip link set end up; ip addr add {own}/24 dev inside"])
+    typo = 'excluded_addresses = ["10.9.0.3/24 dev inside"]'
+    Director(d1, config(150, extra=typo)).start()
+    second = Director(d2, config(100, extra=typo)).start()
+    wait_for(lambda: troubles(second, "stray-"), 20, "the backup has found the address")
+    assert "10.9.0.3/24" in d2.run(["ip", "addr", "show", "inside"]).stdout
+
+
 def test_another_host_with_the_address_is_found(cluster):
     d1, client = cluster["d1"], cluster["c1"]
     first = Director(d1, config(150)).start()
