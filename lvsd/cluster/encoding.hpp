@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The bytes of the items and messages of lvs_cluster (lvsd/base/codec.hpp). A reader ignores bytes after the members
-// that it knows, so a later version may append members to an item or a message.
+// that it knows, so a later version may append members to an item or a message. It then gives the struct the
+// constant kRequiredMembers: the bytes may end after that many members, and the others keep their defaults.
 #pragma once
 
 #include <algorithm>
@@ -9,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "lvsd/base/codec.hpp"
 #include "lvsd/base/hash.hpp"
@@ -57,6 +59,12 @@ struct Rules {
     }
     static void read(WireReader& in, Blob& blob) {
         if (in.boolean()) blob = make_blob(in.long_text());
+    }
+    template <class T, std::size_t Required = T::kRequiredMembers>
+    static void read(WireReader& in, T& value) {
+        boost::pfr::for_each_field(value, [&in](auto& member, std::size_t index) {
+            if (std::cmp_less(index, Required) || !in.is_at_end()) Codec<Rules>::read(in, member);
+        });
     }
 };
 

@@ -24,7 +24,8 @@ struct Versions {
     friend bool operator==(const Versions&, const Versions&) = default;
 };
 
-struct Holdings {                                 // a director loses them in a join, unless the cluster has them, too
+struct Holdings {  // a director loses them in a join, unless the cluster has them, too
+    static constexpr std::size_t kRequiredMembers = 1;
     std::vector<std::string> addresses{};         // its virtual routers and services have them
     std::vector<std::uint64_t> configurations{};  // the hashes of those in its history
     std::vector<ItemId> overrides{};

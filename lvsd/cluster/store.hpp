@@ -13,7 +13,8 @@
 
 namespace lvs::cluster {
 
-struct Owner {                  // the director that has written a store
+struct Owner {  // the director that has written a store
+    static constexpr std::size_t kRequiredMembers = 0;
     std::uint64_t machine = 0;  // a hash of the machine's identifiers
     DirectorId director = 0;    // it also depends on the host name
     bool has_key = false;

@@ -26,6 +26,7 @@ namespace lvs::director {
 struct SharedFile {  // its blob has the text
     static constexpr cluster::Kind kKind = cluster::Kind::certificate;
     static constexpr std::uint64_t kNobody = UINT64_MAX;  // an `owner`
+    static constexpr std::size_t kRequiredMembers = 6;
     std::string path;
     std::uint64_t owner = 0;
     std::string owner_name;

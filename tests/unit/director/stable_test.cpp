@@ -188,6 +188,21 @@ TEST(Stable, TheStoreOfTheCluster) {
     EXPECT_EQ(cluster::print_store(*read, 0).index, files.index);
 }
 
+TEST(Stable, AppendedMembersMayBeMissing) {
+    using namespace cluster;
+    EXPECT_THAT(std::get<Hello>(decode<Message>(recorded("hello-short", "")).value()).needs.addresses,
+                testing::ElementsAre("192.0.2.10"));
+    auto item = recorded("item-8-short", "");
+    EXPECT_TRUE(decode<SharedFile>(item).value().is_removed);
+    item.pop_back();
+    EXPECT_FALSE(decode<SharedFile>(item));
+    const auto read_blob = [](std::uint64_t hash) { return std::string(hash == hash_of("blob") ? "blob" : "files"); };
+    const auto store = parse_store(recorded("store-short", ""), read_blob, Time(10s), 0).value();
+    EXPECT_EQ(encode(store.shared), encode(some_set()));
+    EXPECT_EQ(store.history.size(), 1U);
+    EXPECT_FALSE(is_clone(store, {4, 5, true}, {}));
+}
+
 template <class... Numbers>
 std::vector<std::uint64_t> numbers(Numbers... each) {
     return {std::uint64_t{each}...};
