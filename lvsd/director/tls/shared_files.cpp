@@ -62,10 +62,16 @@ SharedFiles::Merit SharedFiles::merit_of(const CertificateFiles& local, const Sh
 bool SharedFiles::is_superseded(const Item& orphan, const Paths& paths, const TlsFacts& facts,
                                 const CertificateFiles& local) {
     const auto& lost = orphan.value;
+    const auto has_file = [&facts](const Item& item) {
+        return !item.value.is_removed && !is_orphan(item.value, facts);
+    };
+    for (const auto& item : paths.at(lost.path))
+        if (has_file(item) && item.blob->hash == orphan.blob->hash && item.value.rank >= lost.rank) return true;
     const auto patterns = local.patterns_of(lost.path);
+    if (patterns.empty()) return false;
     const auto is_successor = [&](const SharedFile& file) {
         if (grade_of(local, file) == Grade::invalid || (file.is_self_signed && !lost.is_self_signed)) return false;
-        if (patterns.empty() || !std::ranges::includes(local.patterns_of(file.path), patterns)) return false;
+        if (!std::ranges::includes(local.patterns_of(file.path), patterns)) return false;
         if (facts.removed.contains(lost.owner)) return true;
         const bool is_newer = file.info.begins > lost.info.begins;
         if (file.path != lost.path) return is_newer;
@@ -75,9 +81,7 @@ bool SharedFiles::is_superseded(const Item& orphan, const Paths& paths, const Tl
     auto open = lost.info.names;
     for (const auto& [path, items] : paths)
         for (const auto& item : items) {
-            if (item.value.is_removed || is_orphan(item.value, facts)) continue;
-            if (path == lost.path && item.blob->hash == orphan.blob->hash && item.value.rank >= lost.rank) return true;
-            if (!share_a_name(item.value.info, lost.info) || !is_successor(item.value)) continue;
+            if (!has_file(item) || !share_a_name(item.value.info, lost.info) || !is_successor(item.value)) continue;
             std::erase_if(open, [&item](const auto& name) { return has_name(item.value.info, name); });
             if (open.empty()) return true;
         }
