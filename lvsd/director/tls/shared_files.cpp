@@ -104,7 +104,8 @@ SharedFiles::Items SharedFiles::with_own(Items items, const TlsFacts& facts, con
               {},
               {path, facts.id, facts.name, 0, file.info, local.is_removed(path), file.is_self_signed},
               cluster::make_blob(file.text)};
-    next.value.rank = rank_among(items, next, own != items.end() || has_appeared);
+    const bool is_alone = facts.members && facts.members->empty();
+    next.value.rank = rank_among(items, next, own != items.end() || has_appeared || is_alone);
     if (own != items.end()) {
         const auto grade = local.grade_of(file);
         const bool is_useless =

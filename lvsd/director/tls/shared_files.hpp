@@ -5,7 +5,7 @@
 // Each director has one item for each usable file of its own. For each path the item with the best merit counts: the hosts
 // that it covers, and its Grade. Among equals the highest rank counts. A file that changes or appears while its director
 // knows of the path gets a rank above all others. So a stale copy on another director stays unused, also after restarts.
-// If a director meets a path for the first time, as after a join, its file ranks last.
+// If one of several directors meets a path for the first time, as after a join, its file ranks last.
 //
 // The item of a removed file is erased, unless a host name has no other certificate that is as good; then it stays until a
 // reload. An item that the configuration no longer names stays for an hour, because other directors may reload earlier or

@@ -117,6 +117,20 @@ def test_the_certificate_of_a_removed_member_gives_way(cluster):
     wait_served(second, successor)
 
 
+def test_a_single_director_serves_the_new_file_of_a_site_that_returns(cluster):
+    former = put_certificate(cluster["d1"])
+    alone = Member(cluster["d1"], SITE).start()
+    wait_served(alone, former)
+    wait_for(lambda: any(b"PRIVATE KEY" in each.read_bytes() for each in alone.state.glob("cluster/" + "?" * 16)), 20, "it is stored")
+    assert alone.stop() == 0
+    alone.config.write_text("")
+    alone.start()
+    certificate = put_certificate(alone.node)
+    alone.accept(SITE)
+    wait_served(alone, certificate)
+    assert alone.alerts() == []
+
+
 def test_a_damaged_file_costs_only_itself(cluster):
     first, second, certificate = pair(cluster, SITE + "# former\n")
     first.config.write_text(SITE + "# current\n")
