@@ -178,11 +178,11 @@ Result<void> commit_changes(const Staging& staging, const std::vector<FileChange
     return {};
 }
 
+}  // namespace
+
 void remove_journal(const std::string& state_dir) {
     if (::unlink(journal_path(state_dir).c_str()) == 0) sync_directory_of(journal_path(state_dir));
 }
-
-}  // namespace
 
 Bundle bundle_of(const config::Sources& sources, const std::string& main) {
     Bundle out{{}, sources.written_patterns};

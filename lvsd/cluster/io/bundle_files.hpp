@@ -32,5 +32,7 @@ namespace lvs::cluster {
 [[nodiscard]] std::optional<config::Texts> unfinished_texts(const std::string& main, const std::string& state_dir);
 // Completes such a write, if there is one. A file that somebody has edited since then stays.
 [[nodiscard]] Result<void> finish_install(const std::string& main, const std::string& state_dir);
+// Abandons such a write.
+void remove_journal(const std::string& state_dir);
 
 }  // namespace lvs::cluster

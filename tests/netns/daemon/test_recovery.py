@@ -164,6 +164,21 @@ def test_a_start_finishes_an_interrupted_write(cluster):
     assert old.exists() and not new.exists() and alone.json("history")[-1]["summary"] == "rollback to 1"
 
 
+def test_a_start_does_not_finish_a_write_that_a_reload_has_overtaken(cluster):
+    shop = cluster["d1"].directory / "shop.conf"
+    alone = Member(cluster["d1"], 'include = ["*.conf"]\n')
+    start_with(alone, "unshare", "--mount")
+    shop.write_text('[virtual_service.shop]\naddress = "127.0.0.1:80"\nroutes = [{ respond = 200 }]\n')
+    alone.accept('include = ["*.conf"]  # with the shop\n')
+    alone.node.run(["nsenter", "--mount", "--target", alone.process.pid, "mount", "--bind", shop, shop])
+    alone.node.start("rollback", ["lvsctl", "--socket", alone.socket, "rollback"])
+    wait_for(lambda: "cannot remove" in alone.log(), 20, "the write stops after its first file")
+    alone.lvsctl("reload")
+    wait_for(lambda: not (alone.state / "journal").exists(), 20, "the reload is stored")
+    assert alone.stop() == 0
+    assert len(alone.start().status()["services"]) == 1 and shop.exists()
+
+
 @pytest.mark.parametrize("new", ["name", "machine-id"])
 def test_a_clone_is_no_member_until_it_joins(cluster, new):
     first, second, _ = pair(cluster)

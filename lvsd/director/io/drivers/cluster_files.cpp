@@ -63,8 +63,14 @@ void ClusterFiles::store(const Versioned<cluster::Store>& next) {
         waiting_ = next;
         return;
     }
+    // A reload after a failed write accepts the files as they are. The next start must not finish that write.
+    const auto revision = next.value.disk.revision;
+    const bool has_other_files = std::exchange(on_disk_, revision).value_or(revision) != revision;
     store_worker_.run(
-        [store = next.value, directory = places_.state_dir] { return cluster::write_store(directory, store); },
+        [store = next.value, directory = places_.state_dir, has_other_files] {
+            if (has_other_files) cluster::remove_journal(directory);
+            return cluster::write_store(directory, store);
+        },
         [this, generation = next.generation](const Result<void>& written) {
             is_storing_ = false;
             if (waiting_) store(*std::exchange(waiting_, {}));

@@ -35,6 +35,7 @@ private:
     std::function<void(Input)> on_done_;
     BlockingWorker config_worker_, store_worker_;
     bool is_storing_ = false;
+    std::optional<cluster::RevisionId> on_disk_;  // according to the last store
     std::optional<Versioned<cluster::Store>> waiting_;
 };
 
