@@ -207,7 +207,8 @@ void Director::describe_cluster(Readings& readings) const {
                                    entry.lapses() ? wall(*entry.lapses()) : state::WallTime{}});
     }
     troubles.is_clone = replica_.is_clone();
-    troubles.behind = behind_.why;
+    const bool has_lost_key = files_.cluster.channel && !files_.key && replica_.key().empty();
+    troubles.behind = has_lost_key ? to_string(files_.key.error()) : behind_.why;
     if (troubles.unstored.empty()) troubles.unstored = cluster_store_.trouble;
     if (desired_.cluster.value.is_applying) {  // the files follow in a moment
         readings.daemon.config.changed = {};

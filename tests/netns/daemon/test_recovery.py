@@ -147,6 +147,17 @@ def test_a_damaged_file_costs_only_itself(cluster):
         assert second.json("history")[-1]["number"] == 2 and "# current" in second.config.read_text()
 
 
+@pytest.mark.parametrize("router", [ROUTER, ""], ids=["vrrp", "plain"])
+def test_a_damaged_key_is_an_alert_until_a_join(cluster, router):
+    first, second, _ = pair(cluster, router + SITE)
+    assert second.stop() == 0
+    (second.state / "cluster.key").write_text("")
+    second.start()
+    assert "cluster.key has 0 characters" in alerts(second) + alerts(second, "what")
+    second.join(first.invitation())
+    wait_for(lambda: first.alerts() == second.alerts() == [], 20, "both are well")
+
+
 def test_a_start_finishes_an_interrupted_write(cluster):
     old, new = (cluster["d1"].directory / name for name in ("a.conf", "b.conf"))
     old.write_text('[virtual_service.shop]\naddress = "127.0.0.1:80"\nroutes = [{ respond = 200 }]\n')

@@ -47,10 +47,11 @@ Result<std::string> read_key(const model::Cluster& cluster, const std::string& s
     auto key = read_file(path);
     if (!key) return fail_in(where, key.error());
     key->erase(key->find_last_not_of(" \t\r\n") + 1);
+    const auto* cure =
+        cluster.key_file.empty() ? "copy it from another member, and reload" : "make one with `openssl rand -hex 32`";
     if (key->size() < kShortestKey)
-        return fail(std::errc::invalid_argument,
-                    fmt::format("{}: {} has {} characters, expected at least {}; make one with `openssl rand -hex 32`",
-                                where, path, key->size(), kShortestKey));
+        return fail(std::errc::invalid_argument, fmt::format("{}: {} has {} characters, expected at least {}; {}",
+                                                             where, path, key->size(), kShortestKey, cure));
     return key;
 }
 

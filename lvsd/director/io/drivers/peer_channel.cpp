@@ -31,7 +31,7 @@ void PeerChannel::configure(const model::Config& config, const Files& files, con
     if ((config.routers.empty() && !knows_others) || !config_.channel) return driver_.stop();
     if (!files.key) {  // without the key it would trust strangers
         trouble_ = to_string(files.key.error());
-        return driver_.stop();
+        driver_.stop();
     }
     settings_ = {.key = {}, .links = links_of(config), .peers = {}, .ids = cluster_ids_of(config)};
     for (const auto& peer : config_.peers)
@@ -51,11 +51,16 @@ void PeerChannel::configure(const model::Config& config, const Files& files, con
     if (report_.roles.empty() && !report_.has_connections()) report_.obstacle = "it is starting";
     driver_.set_digest(digest);
     heard_.clear();
-    start(cluster);
+    if (trouble_.empty()) start(cluster);
 }
 
 void PeerChannel::follow(const ClusterSettings& cluster) {
-    if (driver_.is_running()) start(cluster);
+    const bool has_key_again = !trouble_.empty() && !cluster.key.empty();  // from a join
+    if (has_key_again) {
+        trouble_.clear();
+        started_ = monotonic_now();
+    }
+    if (driver_.is_running() || has_key_again) start(cluster);
 }
 
 // While the directors change their configurations one after the other, they do not compare them.
