@@ -34,6 +34,23 @@ std::vector<std::uint64_t> announced_ids(std::string_view text) {
     return out;
 }
 
+// A reinstalled director gets a second entry if it appears before its first one counts as gone. This removes the first.
+void remove_replaced(std::vector<Known>& all, Time now, Effects& out) {
+    const auto replaced = std::ranges::find_if(all, [&](const Known& old) {
+        const auto had_address = [&old](const Way& way) {
+            return std::ranges::count(old.member.ways, way.address, &Way::address) != 0;
+        };
+        const auto is_successor = [&](const Known& next) {
+            return now - next.member.heard <= kSilence && next.member.last_report.name == old.member.last_report.name &&
+                   std::ranges::any_of(next.member.ways, had_address);
+        };
+        return now - old.member.heard > kSilence && std::ranges::any_of(all, is_successor);
+    });
+    if (replaced == all.end()) return;
+    out.notices.push_back({Notice::Kind::changed, replaced->member});
+    all.erase(replaced);
+}
+
 }  // namespace
 
 std::uint64_t router_id(std::uint8_t vrid, const IpAddress& address) {
@@ -113,6 +130,7 @@ void Channel::send_reports_soon(Time now, Effects& out) {
 void Channel::tick(Time now, Effects& out) {
     if (now < next_) return;
     remove_foreign(now, out);
+    remove_replaced(known_, now, out);
     if (new_key_ticks_ != 0) --new_key_ticks_;
     for (auto& known : known_) {
         auto& member = known.member;

@@ -146,6 +146,17 @@ TEST_F(Peers, AKnownDirectorAnswersAtEveryAddressItIsHeardFrom) {
     EXPECT_TRUE(a.channel->unanswered().empty());
 }
 
+TEST_F(Peers, ADirectorThatIsReplacedAtOnceIsNotGone) {
+    auto& a = add("lb-a");
+    auto& b = add("lb-b");
+    run(kSecond);
+    b.report.id = 7;
+    start(b);
+    run(3 * kSecond);
+    EXPECT_EQ(only(a).last_report.id, 7U);
+    EXPECT_EQ(a.count(NoticeKind::gone), 0);
+}
+
 TEST_F(Peers, AChangeIsToldAtOnce) {
     auto& a = add("lb-a");
     auto& b = add("lb-b");
