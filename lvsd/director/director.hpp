@@ -111,7 +111,10 @@ private:
         std::string obstacle{};  // as in `plan`, but without guesses
         [[nodiscard]] bool applies() const { return command.verb != dbus::Command::Verb::plan; }
         // Only an operator who applies the files of this director removes its certificates.
-        [[nodiscard]] MissingFiles missing_files() const { return files ? MissingFiles::retain : MissingFiles::remove; }
+        [[nodiscard]] MissingFiles missing_files() const {
+            if (files) return MissingFiles::retain;
+            return command.force ? MissingFiles::remove_also_overwritten : MissingFiles::remove;
+        }
         [[nodiscard]] bool is_signal() const { return !id && role == Role::alone; }
     };
     struct Coordinated {

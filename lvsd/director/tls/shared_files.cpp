@@ -40,6 +40,12 @@ std::uint64_t rank_among(const std::vector<cluster::Item<SharedFile>>& items, co
     return is_renewal || !has_others ? highest + 1 : of_same_text;
 }
 
+std::string advice_on_orphan(const SharedFile& orphan, bool is_file_valid) {
+    const std::string out = "; lvsd still uses the former certificate. Put that one back, or a renewed one";
+    if (orphan.overwritten_on == 0 || !is_file_valid) return out;
+    return out + ". To use the new file anyway, run `lvsctl apply --force` on " + orphan.owner_name;
+}
+
 }  // namespace
 
 SharedFiles::Paths SharedFiles::by_path(const cluster::ReplicatedSet& set) {
@@ -58,6 +64,21 @@ SharedFiles::Merit SharedFiles::merit_of(const CertificateFiles& local, const Sh
     return {hosts != 0, grade_of(local, file), hosts};
 }
 
+bool SharedFiles::is_downgrade(const CertificateFiles& local, const SharedFile& former, const SharedFile& next) {
+    if (grade_of(local, former) == Grade::invalid) return false;
+    auto both = next.info;
+    both.names.insert(both.names.end(), former.info.names.begin(), former.info.names.end());
+    return grade_of(local, next) < grade_of(local, former) || local.count_hosts(next.info) < local.count_hosts(both);
+}
+
+std::string SharedFiles::why_unused(const CertificateFiles& local, const SharedFile& file, const SharedFile& best) {
+    if (file.rank != 0 && file.rank < best.rank) return {};
+    if (grade_of(local, file) == Grade::invalid) return "the certificate has expired, or is not valid yet";
+    if (merit_of(local, file) < merit_of(local, best) || is_downgrade(local, best, file))
+        return "the certificate is self-signed, or lacks the host of a route";
+    return file.info.begins > best.info.begins ? "the cluster had another certificate first" : "";
+}
+
 // The key of a removed director may have leaked, so its successor need not be newer.
 bool SharedFiles::is_superseded(const Item& orphan, const Paths& paths, const TlsFacts& facts,
                                 const CertificateFiles& local) {
@@ -65,8 +86,10 @@ bool SharedFiles::is_superseded(const Item& orphan, const Paths& paths, const Tl
     const auto has_file = [&facts](const Item& item) {
         return !item.value.is_removed && !is_orphan(item.value, facts);
     };
+    // A copy of equal rank may be overwritten at the same moment, and then each director would rely on the other.
+    const auto least_rank = lost.overwritten_on == 0 ? lost.rank : lost.rank + 1;
     for (const auto& item : paths.at(lost.path))
-        if (has_file(item) && item.blob->hash == orphan.blob->hash && item.value.rank >= lost.rank) return true;
+        if (has_file(item) && item.blob->hash == orphan.blob->hash && item.value.rank >= least_rank) return true;
     const auto patterns = local.patterns_of(lost.path);
     if (patterns.empty()) return false;
     const auto is_successor = [&](const SharedFile& file) {
@@ -105,16 +128,12 @@ SharedFiles::Items SharedFiles::with_own(Items items, const TlsFacts& facts, con
               {path, facts.id, facts.name, 0, file.info, local.is_removed(path), file.is_self_signed},
               cluster::make_blob(file.text)};
     const bool is_alone = facts.members && facts.members->empty();
-    next.value.rank = rank_among(items, next, own != items.end() || has_appeared || is_alone);
-    if (own != items.end()) {
-        const auto grade = local.grade_of(file);
-        const bool is_useless =
-            grade == Grade::invalid || (grade == Grade::placeholder && !share_a_name(file.info, own->value.info));
-        if (is_useless && grade < grade_of(local, own->value))
-            *own = {{}, {}, as_orphan(own->value), own->blob};
-        else
-            items.erase(own);
+    if (own != items.end() && is_downgrade(local, own->value, next.value)) {
+        *own = {{}, {}, as_orphan(own->value), own->blob};
+        own->value.overwritten_on = facts.id;
     }
+    next.value.rank = rank_among(items, next, own != items.end() || has_appeared || is_alone);
+    if (own != items.end() && own->value.owner == facts.id) items.erase(own);
     items.push_back(std::move(next));
     return items;
 }
@@ -187,25 +206,25 @@ void SharedFiles::use_best(CertificateFiles& out, const Items& items, const TlsF
         file.fault.clear();
         out.gone_.erase(path);
     }
-    // A stale copy is no fault. A file that the operator may expect to be in use is one.
-    for (const auto& item : items) {
-        const auto& own = item.value;
-        if (own.owner != facts.id || own.is_removed || item.blob->hash == best.blob->hash || !file.fault.empty())
-            continue;
-        if (own.rank != 0 && own.rank < best.value.rank) continue;
-        const auto unused =
-            "; lvsd uses the one from " + best.value.owner_name + ". Put the right file on all directors";
-        if (grade_of(local, own) == Grade::invalid)
-            file.fault = "the certificate has expired, or is not valid yet" + unused;
-        else if (merit_of(local, own) < merit_of(local, best.value))
-            file.fault = "the certificate is self-signed, or lacks the host of a route" + unused;
-        else if (own.info.begins > best.value.info.begins)
-            file.fault = "the cluster had another certificate first" + unused;
-    }
+    if (!file.fault.empty()) return;
     const auto is_orphaned = [&facts](const Item& item) { return is_orphan(item.value, facts); };
+    const bool is_lost = is_orphaned(best) && std::ranges::all_of(copies, is_orphaned);
+    const SharedFile* unused = nullptr;  // this director's file, or else that of another one
+    for (const auto& item : items)
+        if (!item.value.is_removed && !is_orphaned(item) && item.blob->hash != best.blob->hash &&
+            (unused == nullptr || item.value.owner == facts.id))
+            unused = &item.value;
+    // A stale copy is no fault. A file that the operator may expect to be in use is one.
+    const auto why = unused != nullptr && unused->owner == facts.id ? why_unused(local, *unused, best.value) : "";
     const bool is_needed = !file.info.names.empty() && (local.hosts_.empty() || local.count_hosts(file.info) != 0);
-    if (is_orphaned(best) && std::ranges::all_of(copies, is_orphaned) && is_needed && file.fault.empty())
+    if (why.empty() && !(is_lost && is_needed)) return;
+    if (!is_lost)
+        file.fault = why + "; lvsd uses the one from " + file.director + ". Put the right file on all directors";
+    else if (unused == nullptr)
         out.gone_.emplace(path, file.info.names.front());
+    else
+        file.fault = (why.empty() ? "the file on " + unused->owner_name + " has an older or worse certificate" : why) +
+                     advice_on_orphan(best.value, grade_of(local, *unused) != Grade::invalid);
 }
 
 std::string SharedFiles::uncovered_name(const CertificateFiles& files, const TlsFacts& facts, const SharedFile& lost) {
@@ -248,7 +267,7 @@ CertificateFiles SharedFiles::merged(Paths paths, const TlsFacts& facts, const C
         const auto patterns = local.patterns_of(path);
         const auto name = uncovered_name(out, facts, item.value);
         if (patterns.empty() || name.empty()) continue;
-        if (missing == MissingFiles::remove && std::ranges::none_of(patterns, has_no_file)) continue;
+        if (missing != MissingFiles::retain && std::ranges::none_of(patterns, has_no_file)) continue;
         use_best(out, paths.at(path), facts, local);
         out.gone_.emplace(path, name);
     }
@@ -288,11 +307,23 @@ void SharedFiles::erase_unused(Time now, cluster::ReplicatedSet& set, const TlsF
     spared_ = std::move(spared);
 }
 
+// One command is enough if the file was overwritten on several directors. Nothing gives way to an invalid file.
+void SharedFiles::erase_overwritten(cluster::ReplicatedSet& set, const TlsFacts& facts, const CertificateFiles& local) {
+    std::set<std::string> paths;
+    for (const auto& item : set.all<SharedFile>())
+        if (item.value.overwritten_on == facts.id) paths.insert(item.value.path);
+    for (const auto& [path, file] : local.files_)
+        if (local.grade_of(file) == Grade::invalid) paths.erase(path);
+    set.erase_if<SharedFile>(
+        [&paths](const Item& item) { return item.value.overwritten_on != 0 && paths.contains(item.value.path); });
+}
+
 void SharedFiles::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, const TlsFacts& facts,
                          CertificateFiles local) {
     local.now_ = wall;
     mark_lost_files(set, facts, local);
     if (facts.is_settled) publish(now, set, facts, local, {});  // a rank must exceed those of the other directors
+    if (missing_ == MissingFiles::remove_also_overwritten) erase_overwritten(set, facts, local);
     in_use_ = merged(by_path(set), facts, local, has_begun_ ? missing_ : MissingFiles::retain);
     missing_ = MissingFiles::retain;
     has_begun_ = true;

@@ -12,7 +12,8 @@
 // later. A removed file is no fault while another director has the text in use on its disk.
 //
 // An orphan is an item whose file is lost, although nobody has removed it: its director was rebuilt, restored or removed,
-// or an invalid certificate has overwritten it. It serves while it is valid. Only a successor erases it; no clock does.
+// or a worse certificate has overwritten it. It serves while it is valid. A successor erases it; no clock does. A forced
+// reload erases it only on the director where it was overwritten.
 #pragma once
 
 #include <tuple>
@@ -34,10 +35,11 @@ struct SharedFile {  // its blob has the text
     proxy::CertificateInfo info;
     bool is_removed = false;  // its owner has only the text
     bool is_self_signed = false;
+    std::uint64_t overwritten_on = 0;  // the director where a worse file has replaced this orphan; 0: none
 };
 
 // The effect of a reload on the last certificate of a host, if its file is missing.
-enum class MissingFiles : std::uint8_t { retain, remove };
+enum class MissingFiles : std::uint8_t { retain, remove, remove_also_overwritten };
 
 class SharedFiles {
 public:
@@ -64,6 +66,13 @@ private:
     [[nodiscard]] static Merit merit_of(const CertificateFiles& local, const SharedFile& file);
     [[nodiscard]] static bool is_superseded(const Item& orphan, const Paths& paths, const TlsFacts& facts,
                                             const CertificateFiles& local);
+    // Whether `former` is valid, and serves a client that `next` would serve worse.
+    [[nodiscard]] static bool is_downgrade(const CertificateFiles& local, const SharedFile& former,
+                                           const SharedFile& next);
+    // Why `best` serves in place of `file`; empty: `file` is only a stale copy.
+    [[nodiscard]] static std::string why_unused(const CertificateFiles& local, const SharedFile& file,
+                                                const SharedFile& best);
+    static void erase_overwritten(cluster::ReplicatedSet& set, const TlsFacts& facts, const CertificateFiles& local);
     // The items of a path once this director has shared its file. The new ones have no id.
     [[nodiscard]] Items with_own(Items items, const TlsFacts& facts, const CertificateFiles& local,
                                  const std::string& path) const;

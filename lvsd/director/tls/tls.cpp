@@ -20,6 +20,15 @@ std::uint64_t tls_generation(const cluster::ReplicatedSet& set) {
                      set.generation<AcmeChallenge>(), set.generation<AcmeCertificate>()});
 }
 
+// The time until a certificate becomes valid or expires, and kTlsPoll at most.
+Duration until_next_date(const cluster::ReplicatedSet& set, std::int64_t wall) {
+    auto out = std::chrono::floor<std::chrono::seconds>(kTlsPoll);
+    for (const auto& item : set.all<SharedFile>())
+        for (const auto date : {item.value.info.begins, item.value.info.expires})
+            if (date >= wall) out = std::min(out, std::chrono::seconds(date - wall));
+    return std::max(out, std::chrono::seconds(1));  // it is still valid in the second `expires`
+}
+
 // The hosts that need ACME because no file of their service covers them.
 std::vector<std::string> hosts_to_order(const model::Acme& acme, const model::VirtualService& service,
                                         const CertificateFiles& files) {
@@ -119,7 +128,7 @@ bool Tls::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, TlsFa
     if (const auto served = served_names(config, files()); std::exchange(served_, served) != served) ++generation_;
     seen_ = tls_generation(set);
     const bool was_used = std::exchange(is_used_, ends_tls || seen_ != 0);
-    deadline_ = is_used_ ? std::min(orders_.deadline(), now + kTlsPoll) : Time::max();
+    deadline_ = is_used_ ? std::min(orders_.deadline(), now + until_next_date(set, wall)) : Time::max();
     // The facts of the next update say whether the new items have arrived.
     if (set.generation() != before) deadline_ = now;
     return is_used_ || was_used;

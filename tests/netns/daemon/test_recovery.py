@@ -107,6 +107,17 @@ def test_the_placeholder_of_a_new_member_is_not_served(cluster):
     assert "lvsd uses the one from d1" in alerts(second) and first.alerts() == []
 
 
+def test_a_worse_file_replaces_a_good_one_only_by_force(cluster):
+    first, second, certificate = pair(cluster, SITE.replace(f'host = "{WWW}"', f'host = ["{WWW}", "shop.example.org"]'))
+    worse = put_certificate(first.node, "shop.example.org")
+    wait_for(lambda: "`lvsctl apply --force` on d1" in alerts(first), 20, "the alert names the command")
+    first.lvsctl("apply")
+    wait_served(second, certificate)
+    first.lvsctl("apply", "--force")
+    wait_served(second, worse)
+    wait_for(lambda: first.alerts() == second.alerts() == [], 20, "the alert ends")
+
+
 def test_the_certificate_of_a_removed_member_gives_way(cluster):
     first, second, certificate = pair(cluster)
     assert first.stop() == 0

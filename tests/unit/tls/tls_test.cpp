@@ -147,6 +147,54 @@ TEST_F(Pair, ABadFileDisplacesNoGoodOneAndIsAnAlert) {
     }
 }
 
+TEST_F(Pair, AnOverwrittenFileServesUntilItsDirectorForcesAValidOne) {
+    a_.config.services.front().routes.emplace_back().match.hosts = {"b.example.org"};
+    b_.config = a_.config;
+    for (const auto& bad : bad_files()) {
+        a_.disk = {{"/tls/a.pem", file("good")}};
+        a_.tls.on_reload(now_, MissingFiles::remove_also_overwritten);
+        settle();
+        EXPECT_EQ(a_.troubles().certificate, "");
+        a_.disk = {{"/tls/a.pem", bad}};
+        settle();
+        b_.tls.on_reload(now_, MissingFiles::remove_also_overwritten);
+        restart(a_);
+        EXPECT_EQ(a_.texts().at(0) + b_.texts().at(0), "goodgood");
+        const bool is_valid = bad.info.begins == kWall;
+        EXPECT_EQ(a_.troubles().certificate.contains("`lvsctl apply --force` on a"), is_valid);
+        a_.tls.on_reload(now_, MissingFiles::remove_also_overwritten);
+        settle();
+        EXPECT_THAT(b_.texts(), ElementsAre(is_valid ? bad.text : "good"));
+        EXPECT_EQ(a_.troubles().certificate.empty(), is_valid);
+    }
+}
+
+TEST_F(Pair, TwoDirectorsWhoseFilesAreOverwrittenAtOnceDoNotRelyOnEachOther) {
+    a_.disk = b_.disk = {{"/tls/a.pem", file("good")}};
+    settle();
+    a_.disk = b_.disk = {{"/tls/a.pem", self_signed("a.example.org")}};
+    update(a_);
+    update(b_);
+    settle();
+    EXPECT_THAT(b_.texts(), ElementsAre("good"));
+    a_.tls.on_reload(now_, MissingFiles::remove_also_overwritten);
+    settle();
+    EXPECT_THAT(b_.texts(), ElementsAre("self-signed"));
+}
+
+TEST_F(Pair, AnEarlyRenewalTakesOverAtItsStartDate) {
+    a_.disk = {{"/tls/a.pem", file("old")}};
+    settle();
+    const auto begins = wall() + 10;
+    (a_.disk["/tls/a.pem"] = file("new")).info.begins = begins;
+    settle();
+    EXPECT_THAT(b_.texts(), ElementsAre("old"));
+    now_ = b_.tls.deadline();
+    update(b_);
+    EXPECT_EQ(wall(), begins);
+    EXPECT_THAT(b_.texts(), ElementsAre("new"));
+}
+
 TEST_F(Pair, ABadFileAtAnotherPathGetsNoClientOfAGoodOne) {
     a_.disk = {{"/tls/z.pem", file("good", "*.example.org")}};
     for (const auto& bad : {file("expired", "a.example.org", -99), self_signed("a.example.org")}) {
@@ -168,10 +216,13 @@ TEST_F(Pair, ARebuiltDirectorErasesNothingUntilItHasASuccessor) {
         settle();
         rebuild(a_, disk);
         restart(a_);
-        a_.tls.on_reload(now_);
+        a_.tls.on_reload(now_, MissingFiles::remove_also_overwritten);
         settle(3h);
         EXPECT_EQ(a_.texts().at(0) + b_.texts().at(0), "goodgood");
-        EXPECT_THAT(b_.troubles().certificate, HasSubstr("the file is gone"));
+        const bool has_file = disk.contains("/tls/a.pem");
+        EXPECT_THAT(a_.troubles().certificate,
+                    HasSubstr(has_file ? "uses the former certificate" : "the file is gone"));
+        EXPECT_THAT(b_.troubles().certificate, HasSubstr(has_file ? "the file on a has an older" : "the file is gone"));
     }
     a_.disk = {{"/tls/a.pem", file("renewed")}};
     settle();
