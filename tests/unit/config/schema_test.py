@@ -9,7 +9,7 @@ import subprocess
 import sys
 import tomllib
 
-IGNORED = {"$schema", "title", "description", "default", "$defs"}
+IGNORED = {"$schema", "title", "description", "writeOnly", "default", "$defs"}
 TYPES = {"object": dict, "array": list, "string": str, "boolean": bool, "integer": int}
 
 
