@@ -16,23 +16,58 @@ constexpr seconds kStream{300};                 // IPVS's default for UDP
 constexpr seconds kRest{3};                     // after its timeout, a UDP flow keeps its port for this long
 constexpr int kManyFlows = 256;                 // the flows of one client address
 
+struct Fields {  // the key of a set
+    std::string names, types;
+    friend auto operator<=>(const Fields&, const Fields&) = default;
+};
+
 // The elements of sets or maps, by the fields that are looked up. In this order, a rule for one port comes before the
 // rule for all ports of that address.
-using Lookups = std::map<std::string, std::vector<std::string>>;
+using Lookups = std::map<Fields, std::vector<std::string>>;
+
+// nft 1.0.6 lists an anonymous set without the ports, so a saved ruleset would not load (findings/nft-list-ct-port.sh).
+// Both functions declare a set, and return the lookup in it.
+class NamedSets {
+public:
+    std::string set(const Fields& key, const std::vector<std::string>& elements) {
+        return key.names + " " + declare("set", key.types, elements);
+    }
+    std::string verdict_map(const Fields& key, const std::vector<std::string>& elements) {
+        return key.names + " vmap " + declare("map", key.types + " : verdict", elements);
+    }
+    [[nodiscard]] const std::string& declarations() const { return declarations_; }
+
+private:
+    std::string declare(std::string_view kind, const std::string& type, const std::vector<std::string>& elements) {
+        const auto name = fmt::format("services_{}", count_++);
+        declarations_ +=
+            fmt::format("{} {} {{ type {}; elements = {{ {} }}; }}\n", kind, name, type, fmt::join(elements, ", "));
+        return "@" + name;
+    }
+
+    std::string declarations_;
+    std::size_t count_ = 0;
+};
 
 std::string_view nft_family(Family family) {
     return family == Family::ipv4 ? "ip" : "ip6";
 }
 
+std::string nft_type(Family family) {
+    return family == Family::ipv4 ? "ipv4_addr" : "ipv6_addr";
+}
+
 // Returns the fields that identify the packets of a service, and their values. IPVS has already replaced the
 // destination, so only connection tracking still knows the virtual address.
-std::pair<std::string, std::string> match_of(const ServiceKey& key) {
-    if (const auto* mark = std::get_if<FwmarkKey>(&key)) return {"meta mark", std::to_string(mark->mark)};
+std::pair<Fields, std::string> match_of(const ServiceKey& key) {
+    if (const auto* mark = std::get_if<FwmarkKey>(&key)) return {{"meta mark", "mark"}, std::to_string(mark->mark)};
     const auto& [protocol, at] = std::get<AddressKey>(key);
     const auto address =
         fmt::format("meta l4proto {} ct original {} daddr", to_string(protocol), nft_family(at.address.family()));
-    if (at.port == 0) return {address, to_string(at.address)};
-    return {address + " . ct original proto-dst", fmt::format("{} . {}", to_string(at.address), at.port)};
+    const auto type = nft_type(at.address.family());
+    if (at.port == 0) return {{address, type}, to_string(at.address)};
+    return {{address + " . ct original proto-dst", type + " . inet_service"},
+            fmt::format("{} . {}", to_string(at.address), at.port)};
 }
 
 // The virtual addresses by family.
@@ -87,13 +122,14 @@ meta l4proto udp {upper} fully-random
 }
 
 // The rules that send the first packet of a flow with full NAT to a chain, after IPVS has chosen its server.
-std::string dispatch(const SourceNat& desired, auto chain_of, std::string_view for_any_server) {
+std::string dispatch(const SourceNat& desired, NamedSets& named, auto chain_of, std::string_view for_any_server) {
     Lookups rules, last_rules;
     for (const auto& [pair, sources] : desired.sources) {
         const auto& [service, server] = pair;
         const auto [fields, values] = match_of(service);
-        rules[fields + " . " + std::string(nft_family(server.family()))].push_back(
-            fmt::format("{} . {} : goto {}", values, to_string(server), chain_of(sources)));
+        const Fields key{fmt::format("{} . {} daddr", fields.names, nft_family(server.family())),
+                         fields.types + " . " + nft_type(server.family())};
+        rules[key].push_back(fmt::format("{} . {} : goto {}", values, to_string(server), chain_of(sources)));
     }
     for (const auto& service : desired.for_any_server) {
         const auto [fields, values] = match_of(service);
@@ -101,15 +137,15 @@ std::string dispatch(const SourceNat& desired, auto chain_of, std::string_view f
     }
     std::string out;
     for (const auto& [fields, elements] : rules)
-        out += fmt::format("{} daddr vmap {{ {} }}\n", fields, fmt::join(elements, ", "));
+        out += named.verdict_map(fields, elements) + "\n";
     for (const auto& [family, list] : addresses_of(desired))  // a backup may route packets to the master
         out += fmt::format("{} daddr {{ {} }} return\n", family, fmt::join(list, ", "));
     for (const auto& [fields, elements] : last_rules)
-        out += fmt::format("{} {{ {} }} {}\n", fields, fmt::join(elements, ", "), for_any_server);
+        out += fmt::format("{} {}\n", named.set(fields, elements), for_any_server);
     return out;
 }
 
-std::string nat_chains(const SourceNat& desired) {
+std::string nat_chains(const SourceNat& desired, NamedSets& named) {
     std::string out;
     std::map<std::vector<IpAddress>, std::size_t> chains;
     for (const auto& [pair, sources] : desired.sources)
@@ -118,7 +154,7 @@ std::string nat_chains(const SourceNat& desired) {
     const auto chain_of = [&chains](const auto& sources) { return fmt::format("source_{}", chains.at(sources)); };
     return out +
            "chain postrouting {\ntype nat hook postrouting priority 90;\nct direction reply return\noif lo return\n" +
-           dispatch(desired, chain_of, "masquerade fully-random") + "}\n";
+           dispatch(desired, named, chain_of, "masquerade fully-random") + "}\n";
 }
 
 // A reservation ends no later than the entry of its flow, so it refuses a new flow only if that entry was lost.
@@ -132,12 +168,12 @@ std::string sets(const SourceNat& desired) {
 set heavy_{0} {{ type {1}; flags dynamic, timeout; timeout 1m; size 65536; }}
 set reserved_{0} {{ type {1} . inet_service . {1} . inet_service; flags dynamic, timeout; timeout {2}s; size 1048576; }}
 )",
-                           nft_family(family), family == Family::ipv4 ? "ipv4_addr" : "ipv6_addr", reserved.count());
+                           nft_family(family), nft_type(family), reserved.count());
     return out;
 }
 
 // Labels a new flow, and gives it its timeout.
-std::string admission_chains(const SourceNat& desired) {
+std::string admission_chains(const SourceNat& desired, NamedSets& named) {
     const auto policy = [](std::string_view name, seconds brief, seconds lasting) {
         return fmt::format("ct timeout {} {{ protocol udp; policy = {{ unreplied: {}, replied: {} }}; }}\n", name,
                            (brief + kRest).count(), (lasting + kRest).count());
@@ -149,13 +185,13 @@ std::string admission_chains(const SourceNat& desired) {
         const auto [fields, values] = match_of(service);
         policies.insert(policy(name, timeout, timeout));
         // In reverse order, a mark comes first and all ports of an address last, as in IPVS.
-        rules.insert(0, fmt::format("{} {{ {} }} ct timeout set \"{}\" return\n", fields, values, name));
+        rules.insert(0, fmt::format("{} ct timeout set \"{}\" return\n", named.set(fields, {values}), name));
     }
     for (const auto& service : desired.for_any_server) {  // one port does not inherit from the service for all ports
         const AddressKey all{service.protocol, {service.address.address, 0}};
         if (!desired.udp_timeouts.contains(all) || desired.udp_timeouts.contains(service)) continue;
         const auto [fields, values] = match_of(service);
-        rules.insert(0, fmt::format("{} {{ {} }} ct timeout set \"usual\" return\n", fields, values));
+        rules.insert(0, fmt::format("{} ct timeout set \"usual\" return\n", named.set(fields, {values})));
     }
     return fmt::format(R"({}chain admit {{
 tcp flags & (syn | ack | rst | fin) != syn reject with tcp reset
@@ -167,13 +203,13 @@ chain first_packet {{
 )",
                        fmt::join(policies, ""), kOurs, rules,
                        dispatch(
-                           desired, [](const auto&) { return "admit"; }, "goto admit"));
+                           desired, named, [](const auto&) { return "admit"; }, "goto admit"));
 }
 
 // NAT skips an invalid segment, so it would leave with the client's address. It is dropped only if IPVS sends it to a
 // server: for a forgotten connection, the director must answer with a reset.
 std::string invalid_chains(const SourceNat& desired) {
-    Lookups services;
+    std::map<std::string, std::vector<std::string>> services;  // by family
     for (const auto& [protocol, at] : desired.for_any_server)
         if (protocol == Protocol::tcp)
             services[std::string(nft_family(at.address.family()))].push_back(
@@ -237,8 +273,11 @@ ct label {ours} icmpv6 type packet-too-big icmpv6 mtu < 1280 goto too_big
 }  // namespace
 
 std::string nft_table(const SourceNat& desired) {
-    return sets(desired) + nat_chains(desired) + reroute_chain(desired) + admission_chains(desired) +
-           invalid_chains(desired) + guard_chains();
+    NamedSets named;
+    const auto nat = nat_chains(desired, named);
+    const auto admission = admission_chains(desired, named);
+    return sets(desired) + named.declarations() + nat + reroute_chain(desired) + admission + invalid_chains(desired) +
+           guard_chains();
 }
 
 }  // namespace lvs::ipvs

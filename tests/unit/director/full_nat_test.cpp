@@ -78,7 +78,10 @@ TEST_F(FullNatTest, TheKernelsModuleGetsRulesOrLeavesItToTheProxy) {
     EXPECT_THAT(config_.services[0].servers[0].sources, testing::IsEmpty());
     EXPECT_THAT(ipvs::nft_table(result_.source_nat),
                 testing::HasSubstr("192.0.2.10 . 80 . 192.0.2.11 : goto source_0"));
-    EXPECT_THAT(ipvs::nft_table(result_.source_nat), testing::HasSubstr("{ 192.0.2.10 . 80 } masquerade"));
+    EXPECT_THAT(
+        ipvs::nft_table(result_.source_nat),
+        testing::AllOf(testing::HasSubstr("services_1 { type ipv4_addr . inet_service; elements = { 192.0.2.10 . 80 }"),
+                       testing::HasSubstr("@services_1 masquerade")));
     EXPECT_THAT(resolve(file(kVip, kInKernel)), testing::StartsWith("lvsd-proxy serves it"));
     EXPECT_TRUE(config_.services[0].is_proxied());
     facts_.module = Module::ours;

@@ -171,6 +171,7 @@ def test_servers_stand_anywhere(make_cluster, serve):
     assert not alerts(director)
     assert ("the kernel's IPVS module and nftables" in director.screen()) != is_ours()
     assert "10.0.0.11:7" in cluster["d1"].run(["ipvsadm", "-Lnc"]).stdout
+    cluster["d1"].run(["sh", "-c", "nft list ruleset | unshare --net nft -f -"])  # as a saved firewall at the next boot
 
 
 def test_a_session_outlives_reloads_and_a_restart(make_cluster, serve):
