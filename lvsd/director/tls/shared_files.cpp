@@ -76,7 +76,7 @@ std::string SharedFiles::why_unused(const CertificateFiles& local, const SharedF
     if (grade_of(local, file) == Grade::invalid) return "the certificate has expired, or is not valid yet";
     if (merit_of(local, file) < merit_of(local, best) || is_downgrade(local, best, file))
         return "the certificate is self-signed, or lacks the host of a route";
-    return file.info.begins > best.info.begins ? "the cluster had another certificate first" : "";
+    return {};
 }
 
 // The key of a removed director may have leaked, so its successor need not be newer.
