@@ -139,7 +139,7 @@ struct Journal {
 };
 
 std::string journal_path(const std::string& state_dir) {
-    return state_dir + "/journal";
+    return state_dir + "/unfinished-write";
 }
 
 // A full state directory must not stop a rollback, so a failure is no error.

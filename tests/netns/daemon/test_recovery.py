@@ -196,7 +196,7 @@ def test_a_start_does_not_finish_a_write_that_a_reload_has_overtaken(cluster):
     alone.node.start("rollback", ["lvsctl", "--socket", alone.socket, "rollback"])
     wait_for(lambda: "cannot remove" in alone.log(), 20, "the write stops after its first file")
     alone.lvsctl("reload")
-    wait_for(lambda: not (alone.state / "journal").exists(), 20, "the reload is stored")
+    wait_for(lambda: not (alone.state / "unfinished-write").exists(), 20, "the reload is stored")
     assert alone.stop() == 0
     assert len(alone.start().status()["services"]) == 1 and shop.exists()
 
