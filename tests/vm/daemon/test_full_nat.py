@@ -6,6 +6,7 @@ import json
 import os
 import shutil
 import socket
+import struct
 import threading
 from contextlib import suppress
 
@@ -93,6 +94,7 @@ def serve():
     yield start
     for each in sockets:  # a thread that waits on a socket would keep its namespace, and so the module
         with suppress(OSError):
+            each.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # so would an unanswered FIN
             each.shutdown(socket.SHUT_RDWR)
         each.close()
 
