@@ -27,7 +27,7 @@ from labkit.waiting import wait_for
 from release._containers import booted
 
 LAB = {"size": "long"}
-pytestmark = pytest.mark.limit(1500)
+pytestmark = pytest.mark.timeout(1500)
 
 BLOCKS = re.findall(r"^```\w+ control(?::(\S+))?\n(.*?)^```$", (ROOT / "etc/doc/ansible.md").read_text(), re.M | re.S)
 FILES = {name: text for name, text in BLOCKS if name}

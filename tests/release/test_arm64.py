@@ -16,7 +16,7 @@ from labkit.paths import BUILD, LOGS, ROOT, TESTS
 from labkit.runner import plan, suites
 
 LAB = {"size": "long"}
-pytestmark = pytest.mark.limit(7200)
+pytestmark = pytest.mark.timeout(7200)
 
 UNITS = sorted(name for file in TESTS.glob("unit/*/CMakeLists.txt")
                for name in re.findall(r"^lvs_test\((\w+)", file.read_text(), re.MULTILINE))

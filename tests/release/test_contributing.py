@@ -17,7 +17,7 @@ RECIPES = Path(__file__).with_name("recipes")
 STUB = '// SPDX-License-Identifier: GPL-2.0\n#define LVS_STUB "newest"\n#include "stub.h"\n'
 
 # The new key changes model.hpp, so nearly everything is compiled again: about 20 minutes on one slow core.
-pytestmark = pytest.mark.limit(3000)
+pytestmark = pytest.mark.timeout(3000)
 
 
 def run(*command, cwd, timeout=2700) -> str:

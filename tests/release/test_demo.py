@@ -10,7 +10,7 @@ import pytest
 
 LAB = Path(__file__).resolve().parents[1] / "lab"
 
-pytestmark = pytest.mark.limit(900)
+pytestmark = pytest.mark.timeout(900)
 
 
 def demo(*options) -> subprocess.CompletedProcess:

@@ -8,7 +8,7 @@ from release.test_demo import demo, rows
 LAB = {"size": "long"}
 
 
-@pytest.mark.limit(900)
+@pytest.mark.timeout(900)
 def test_no_long_connection_breaks_with_the_kernels_module():
     done = demo("--ipvs", "stock")
     assert done.returncode == 0, done.stderr

@@ -14,7 +14,7 @@ LAB = {"size": "long"}
 HERE = Path(__file__).resolve().parent
 
 
-@pytest.mark.limit(1200)
+@pytest.mark.timeout(1200)
 def test_no_connection_breaks(tmp_path):
     def machine(part: str, other: str, *options: str) -> subprocess.Popen:
         return subprocess.Popen([HERE.parent / "lab", "run", "--ipvs", "bundled", "--cpus", "1", "--timeout", "1100", "--rw", tmp_path,

@@ -20,7 +20,7 @@ NOT_OURS = re.compile(r"^\S*/linux-headers-\S+:\d+:|pahole")
 NO_SPARSE = "sparse is not available or not up to date"
 
 LAB = {"size": "long"}
-pytestmark = pytest.mark.limit(600)
+pytestmark = pytest.mark.timeout(600)
 
 
 def build(kernel: Kernel, folder: Path) -> str:

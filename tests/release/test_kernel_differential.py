@@ -36,7 +36,7 @@ def transcripts(request, tmp_path_factory):
     return folder, done
 
 
-@pytest.mark.limit(900)
+@pytest.mark.timeout(900)
 def test_ours_does_what_the_kernels_own_does(transcripts):
     folder, done = transcripts
     assert done.returncode == 0, done.stdout

@@ -11,7 +11,7 @@ from release.test_kernel_differential import SOME, TESTS, compare
 LAB = {"size": "long"}
 
 
-@pytest.mark.limit(3000)
+@pytest.mark.timeout(3000)
 def test_ours_does_what_the_newest_kernels_own_does(tmp_path):
     only = [word for pattern in (*SOME, "persistent_on_the_last_port*") for word in ("--only", pattern)]
     done = subprocess.run([sys.executable, TESTS / "kmod/vm/differential.py", "--kernel", "new", *only, "--keep", tmp_path],

@@ -19,7 +19,7 @@ build/plain/bin/lvsctl --help
 """
 
 
-@pytest.mark.limit(3000)
+@pytest.mark.timeout(3000)
 def test_it_builds_there():
     other = next(name for name in releases.SUITES if name != releases.here())
     done = subprocess.run(workshop.in_tree(other, ("build",), "sh", "-ec", SCRIPT), text=True, stdout=subprocess.PIPE,

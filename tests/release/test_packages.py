@@ -17,7 +17,7 @@ COMMAND = Path(__file__).resolve().parents[1] / "lab"
 STORY = Path(__file__).with_name("packages_story.sh")
 
 # The first run makes the clean root, and a machine under emulation installs slowly.
-pytestmark = pytest.mark.limit(1500)
+pytestmark = pytest.mark.timeout(1500)
 
 
 def run(*command, timeout=600, **options) -> str:

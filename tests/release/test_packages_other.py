@@ -7,7 +7,7 @@ from release.test_packages import *  # noqa: F403 (its tests and fixtures)
 from labkit import releases
 
 LAB = {"size": "long"}
-pytestmark = pytest.mark.limit(4000)
+pytestmark = pytest.mark.timeout(4000)
 
 
 @pytest.fixture(scope="module")

@@ -9,7 +9,7 @@ import pytest
 from labkit.paths import BUILD, ROOT
 
 
-@pytest.mark.limit(1200)
+@pytest.mark.timeout(1200)
 @pytest.mark.parametrize("kernel", ["6.1", "6.12"])
 def test_the_kernels_own_module_stands_in(kernel):
     done = subprocess.run([ROOT / "tests/lab", "run", "--kernel", kernel, "--ipvs", "bundled", "--systemd", "--", "sh",

@@ -17,7 +17,7 @@ LAB = {"size": "long"}
 HERE = Path(__file__).resolve().parent
 
 
-@pytest.mark.limit(4000)
+@pytest.mark.timeout(4000)
 def test_no_connection_breaks_and_overrides_stay(tmp_path):
     def machine(name: str, other: str) -> subprocess.Popen:
         return subprocess.Popen([HERE.parent / "lab", "run", "--ipvs", "bundled", "--systemd", "--cpus", "1", "--timeout", "1800",

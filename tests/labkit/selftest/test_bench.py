@@ -14,7 +14,7 @@ from labkit.paths import ROOT, TESTS
 LAB = {"size": "long"}
 
 # The first test also builds the copy.
-pytestmark = pytest.mark.limit(3000)
+pytestmark = pytest.mark.timeout(3000)
 
 # The variables that make each benchmark short; a benchmark without an entry fails the last test here.
 SHORT = {

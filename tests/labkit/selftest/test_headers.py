@@ -19,7 +19,7 @@ module_init(lab_hello_init);
 module_exit(lab_hello_exit);
 """
 
-pytestmark = pytest.mark.limit(600)
+pytestmark = pytest.mark.timeout(600)
 
 
 @pytest.mark.parametrize("name", kernels.RELEASED)

@@ -15,7 +15,7 @@ from labkit.waiting import wait_for
 LAB = Path(__file__).resolve().parents[2] / "lab"
 
 # Booting takes seconds on an idle machine, and a minute on one that builds something else.
-pytestmark = pytest.mark.limit(600)
+pytestmark = pytest.mark.timeout(600)
 
 
 def lab_run(*command: str, options=(), input="", cwd=None, **environment) -> subprocess.CompletedProcess:
@@ -118,7 +118,7 @@ def test_the_kernel_asked_for_runs_on_two_cpus_of_the_unpacked_qemu(kernel):
 @pytest.mark.long
 def test_the_runner_ends_a_machine_that_hangs_in_a_test(tmp_path, monkeypatch):
     file = tmp_path / "test_stops.py"
-    file.write_text("import os, signal, pytest\n@pytest.mark.limit(1)\ndef test_x():\n    os.kill(os.getpid(), signal.SIGSTOP)\n")
+    file.write_text("import os, signal, pytest\n@pytest.mark.timeout(1)\ndef test_x():\n    os.kill(os.getpid(), signal.SIGSTOP)\n")
     for name, value in (("ROOT", tmp_path), ("LOGS", tmp_path), ("GRACE", 1)):
         monkeypatch.setattr(suites, name, value)
     monkeypatch.setattr(tallies, "LOGS", tmp_path)

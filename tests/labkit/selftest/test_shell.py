@@ -17,7 +17,7 @@ import pytest
 LAB = Path(__file__).resolve().parents[2] / "lab"
 
 # Booting takes seconds on an idle machine, and a minute on one that builds something else.
-pytestmark = pytest.mark.limit(600)
+pytestmark = pytest.mark.timeout(600)
 
 
 class Terminal:

@@ -55,7 +55,7 @@ def length_of(folder, process):
     return len(process.output()), len(file.read_text(errors="replace")) if file.exists() else 0
 
 
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 def test_servers_are_healthy_and_have_nothing_to_complain_of(folder, make_cluster):
     cluster = make_cluster(ONE_OF_EACH)
     server = cluster["s1"]
@@ -89,7 +89,7 @@ def has_penalties():
     return (int(version[1]), int(version[2])) >= (9, 8)
 
 
-@pytest.mark.limit(200)
+@pytest.mark.timeout(200)
 def test_openssh_refuses_only_the_checks_that_are_warned_of(folder, make_cluster):
     cluster = make_cluster(topology.dr(directors=1, servers=3, clients=0))
     node = cluster["d1"]
@@ -118,7 +118,7 @@ def test_openssh_refuses_only_the_checks_that_are_warned_of(folder, make_cluster
     assert ("drop connection" in running["fast"].output()) == has_penalties()
 
 
-@pytest.mark.limit(200)
+@pytest.mark.timeout(200)
 def test_a_missing_account_is_told(folder, make_cluster):
     cluster = make_cluster(ONE_OF_EACH)
     server = cluster["s1"]

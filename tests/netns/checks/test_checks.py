@@ -196,7 +196,7 @@ def state_of(name):
     return "up" if CHECKS[name][2].startswith(HEALTHY) else "down"
 
 
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 def test_the_servers_people_run(director):
     def wrong():
         seen = results(director)

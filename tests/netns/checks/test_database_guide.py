@@ -22,7 +22,7 @@ guides = load(ROOT / "tests/vm/docs/test_guides.py")
 folder = load(Path(__file__).with_name("test_check_servers.py")).folder
 
 
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 def test_the_guide_works(folder, make_cluster):
     cluster = make_cluster(guides.TOPOLOGIES["dr"])
     person, servers = guides.Reader(cluster), [cluster["s1"], cluster["s2"]]

@@ -133,7 +133,7 @@ vrrp_script alive {{
     return adverts(capture), called.read_text().splitlines()
 
 
-@pytest.mark.limit(240)
+@pytest.mark.timeout(240)
 def test_it_behaves_as_the_original_did(make_cluster):
     theirs = history_of(make_cluster(DIRECTORS), "keepalived")
     ours = history_of(make_cluster(DIRECTORS), "lvsd")

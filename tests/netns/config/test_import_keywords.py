@@ -139,7 +139,7 @@ class Result:
         self.comments = " ".join(line[2:] for line in text.splitlines() if line.startswith("#"))
 
 
-@pytest.mark.limit(240)
+@pytest.mark.timeout(240)
 def test_every_keyword_of_the_manual_is_translated_or_commented_or_without_effect(tmp_path):
     source, results = tmp_path / "keepalived.conf", {}
 

@@ -10,14 +10,14 @@ import pytest
 LAB = {"size": "short"}
 
 
-@pytest.mark.limit(900)
+@pytest.mark.timeout(900)
 def test_two_thousand_histories():
     done = subprocess.run(["cluster_sim", "--count", "2000"], text=True, capture_output=True, check=False)
     assert (done.returncode, done.stdout) == (0, "2000 schedules, 60000 steps\n"), done.stdout + done.stderr
 
 
 @pytest.mark.long
-@pytest.mark.limit(3600)
+@pytest.mark.timeout(3600)
 def test_it_finds_the_faults_of_the_past():
     script = Path(__file__).resolve().parents[2] / "sim/cluster/mutants.py"
     done = subprocess.run([script, Path(shutil.which("cluster_sim")).parents[1]], text=True, capture_output=True, check=False)

@@ -26,7 +26,7 @@ virtual_service.tcp = {{ address = "{NETWORK.vip}:81", forward = "proxy", {serve
 """
 
 
-@pytest.mark.limit(1200)
+@pytest.mark.timeout(1200)
 def test_memory_grows_little_when_the_ring_of_events_is_full(make_cluster):
     cluster = make_cluster(NETWORK)
     cluster["s1"].serve("web", SERVER)

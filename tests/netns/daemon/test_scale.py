@@ -70,7 +70,7 @@ def expect_in_time(director, before: dict) -> None:
     assert after["worst_lateness_us"] < INTERVAL_MS * 1000 / 2, after
 
 
-@pytest.mark.limit(240)
+@pytest.mark.timeout(240)
 def test_adverts_and_the_loop_are_in_time_whatever_is_asked(director):
     before = vrrp(director)
     counted, late = loop_delays(scrape(director))
@@ -93,7 +93,7 @@ def times(status: dict) -> dict:
             for server in service["servers"]}
 
 
-@pytest.mark.limit(240)
+@pytest.mark.timeout(240)
 def test_a_time_is_the_same_whenever_it_is_asked_for(director):
     """Two clocks are behind it. If it differed a little each time, every object would tell of a change each time."""
     first = times(director.status())
@@ -102,7 +102,7 @@ def test_a_time_is_the_same_whenever_it_is_asked_for(director):
         assert times(director.status()) == first
 
 
-@pytest.mark.limit(240)
+@pytest.mark.timeout(240)
 def test_the_beginning_of_every_service_is_told_once_and_in_order(director):
     """Most of it between other work, some after the last word on the start."""
     expected = [f"s{number}" for number in range(SERVICES)]
@@ -116,7 +116,7 @@ def test_the_beginning_of_every_service_is_told_once_and_in_order(director):
     assert told() == expected
 
 
-@pytest.mark.limit(240)
+@pytest.mark.timeout(240)
 def test_top_finds_a_server_among_ten_thousand_and_drains_it(director):
     with Terminal(["lvsctl", "--socket", director.socket, "top"]) as top:
         top.shows("is master", "10000 of 10000 servers are up", "\ns0 ", "q quit")

@@ -201,7 +201,7 @@ def test_a_test_ends_in_time_whatever_it_takes_for_not_yet(tmp_path):
 import os
 import pytest
 
-@pytest.mark.limit(0.2)
+@pytest.mark.timeout(0.2)
 def test_x():
     never, always = os.pipe()
     while True:

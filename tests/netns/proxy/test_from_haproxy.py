@@ -230,7 +230,7 @@ def test_a_case_treats_random_requests_as_haproxy_does(site, name, ports, status
     assert compare(site, re.sub(r"gt 20\b", "gt 2000", case(name)), random.Random(name), ports, 150, with_server=False) >= statuses
 
 
-@pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 200), marks=[pytest.mark.long, pytest.mark.limit(900)])], ids=str)
+@pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 200), marks=[pytest.mark.long, pytest.mark.timeout(900)])], ids=str)
 def test_random_rules_treat_random_requests_as_haproxy_does(site, seeds):
     statuses, too_large = set(), []
     for seed in seeds:

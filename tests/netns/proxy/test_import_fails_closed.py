@@ -128,7 +128,7 @@ def test_each_protection_holds_or_the_file_is_invalid(make_cluster):
     compare(Site(make_cluster(NETWORK)), list(listed_sites()), random.Random(0))
 
 
-@pytest.mark.parametrize("seed, count", [(0, 40), *(pytest.param(seed, 200, marks=[pytest.mark.long, pytest.mark.limit(600)]) for seed in (1, 2, 3))])
+@pytest.mark.parametrize("seed, count", [(0, 40), *(pytest.param(seed, 200, marks=[pytest.mark.long, pytest.mark.timeout(600)]) for seed in (1, 2, 3))])
 def test_lvsd_refuses_the_requests_that_haproxy_refuses(make_cluster, seed, count):
     dice = random.Random(seed)
     compare(Site(make_cluster(NETWORK)), [random_site(dice) for _ in range(count)], dice)

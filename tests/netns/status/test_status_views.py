@@ -17,7 +17,7 @@ from labkit.terminal import Terminal
 from labkit.waiting import wait_for
 
 LAB = {"size": "full"}
-pytestmark = pytest.mark.limit(400)  # the first test installs the browser
+pytestmark = pytest.mark.timeout(400)  # the first test installs the browser
 PROMISED = 2.0  # seconds until a screen shows a change
 
 SERVERS = 'servers = ["10.0.0.1:80", "10.0.0.2:80"]'

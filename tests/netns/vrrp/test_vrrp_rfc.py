@@ -110,7 +110,7 @@ def test_the_first_advert_comes_before_the_first_announcement(cluster):
     assert "VRRP" in lines[0]
 
 
-@pytest.mark.limit(180)
+@pytest.mark.timeout(180)
 def test_ten_thousand_addresses_are_announced_in_one_go(cluster):
     """Each one, paced, and adverts go on meanwhile. How long it takes is for the bench."""
     d1, client = cluster["d1"], cluster["c1"]
@@ -139,7 +139,7 @@ def test_ten_thousand_addresses_are_announced_in_one_go(cluster):
     assert "trouble r" not in process.output()
 
 
-@pytest.mark.limit(180)
+@pytest.mark.timeout(180)
 def test_255_routers_on_one_interface_elect_without_a_missed_advert(cluster):
     d1, d2 = cluster["d1"], cluster["d2"]
     options = ("--copies", "255")

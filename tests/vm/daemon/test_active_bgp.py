@@ -74,7 +74,7 @@ def start_routing(cluster, kinds: dict) -> bgp.Frr:
     return router
 
 
-@pytest.mark.limit(1800)
+@pytest.mark.timeout(1800)
 @pytest.mark.parametrize("groups", ["ordinary", "resilient"])
 def test_no_connection_breaks_while_directors_and_servers_change(make_cluster, request, groups):
     cluster = make_cluster(active.network(directors=4, servers=4))
@@ -133,7 +133,7 @@ def withdrawal_time(wire: socket.socket, director: str):
             return seconds * 1_000_000 + nanoseconds // 1000
 
 
-@pytest.mark.limit(900)
+@pytest.mark.timeout(900)
 def test_the_time_from_a_verdict_to_the_wire(make_cluster):
     cluster = make_cluster(active.network(directors=3, servers=1))
     kinds = {"d1": "bird", "d2": "frr", "d3": "exabgp"}

@@ -219,7 +219,7 @@ int fsync(int fd)
 """
 
 
-@pytest.mark.limit(420)
+@pytest.mark.timeout(420)
 @pytest.mark.long
 def test_killed_at_every_step_of_an_apply(lvsd, tmp_path):
     source, killer = tmp_path / "killer.c", tmp_path / "killer.so"
@@ -369,7 +369,7 @@ def lost_messages(pid):
     return sum(int(row[8]) for row in rows if row[9] in inodes)
 
 
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 def test_more_is_told_than_there_is_room_for(lvsd):
     """ENOBUFS: what was lost is not known, so everything is looked at."""
     soon = looks_seldom(lvsd)

@@ -10,7 +10,7 @@ from labkit import random_operator
 LAB = {"size": "long", "systemd": True, "kernels": ["6.1"], "memory": 2048, "timeout": 10800}
 
 
-@pytest.mark.limit(5400)
+@pytest.mark.timeout(5400)
 @pytest.mark.parametrize("directors", ["pair", "active"])
 def test_random_steps(make_cluster, directors):
     random_operator.install()

@@ -11,7 +11,7 @@ LAB = {"kernels": ["6.1"], "timeout": 600}
 GUEST = Path(__file__).resolve().parents[2] / "bench" / "_reloads_guest.py"
 
 
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 def test_reloads_under_traffic_lose_no_request():
     guest = load(GUEST)
     told = guest.measure(50)

@@ -132,7 +132,7 @@ def test_a_client_does_not_choose_its_udp_port(site):
     assert sum(b - a == 1 for a, b in zip(ports, ports[1:])) < 5, ports
 
 
-@pytest.mark.limit(600)
+@pytest.mark.timeout(600)
 def test_one_client_cannot_take_all_udp_ports(site):
     site.start('idle_timeout = "10m"')
     waiting, address = site.ask("c1")

@@ -335,7 +335,7 @@ def test_a_stop_leaves_nothing(service):
     run("systemctl", "start", "lvsd")
 
 
-@pytest.mark.limit(240)
+@pytest.mark.timeout(240)
 def test_a_hung_daemon_is_replaced_by_the_watchdog(service):
     pid = show("MainPID")
     run("kill", "-STOP", pid)

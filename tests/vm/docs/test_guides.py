@@ -184,7 +184,7 @@ WITH_COMMANDS = [name for name, path in GUIDES.items() if topology_of(path)]
 CAUSED = {"troubleshooting": ("LvsdDrift",)}  # its last step deletes a service behind lvsd's back
 
 
-@pytest.mark.limit(400)
+@pytest.mark.timeout(400)
 @pytest.mark.parametrize("reader", WITH_COMMANDS, indirect=True)
 def test_the_guide_works(reader):
     person, guide = reader

@@ -154,6 +154,6 @@ def test_no_flow_changes_its_server(make_cluster):
 
 
 @pytest.mark.long
-@pytest.mark.limit(800)
+@pytest.mark.timeout(800)
 def test_no_flow_changes_its_server_in_ten_minutes(make_cluster):
     check(make_cluster(NETWORK), 600, certain=False)

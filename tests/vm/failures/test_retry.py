@@ -665,7 +665,7 @@ class Load:
 
 @pytest.mark.parametrize("version", [4, 6])
 @pytest.mark.parametrize("scheduler", ["rr", "wlc", "mh"])
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 @pytest.mark.long(unless=["wlc-4", "mh-6"])
 def test_nat_a_killed_process_and_a_power_cut(make_cluster, scheduler, version):
     cluster, vip = make(make_cluster, "nat", scheduler, version)
@@ -683,7 +683,7 @@ def test_nat_a_killed_process_and_a_power_cut(make_cluster, scheduler, version):
 
 @pytest.mark.parametrize("version", [4, 6])
 @pytest.mark.parametrize("forward", ["dr", "tun"])
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 @pytest.mark.long(unless=["dr-4", "tun-6"])
 def test_without_nat_a_power_cut(make_cluster, forward, version):
     cluster, vip = make(make_cluster, forward, "wlc", version)
@@ -698,7 +698,7 @@ def test_without_nat_a_power_cut(make_cluster, forward, version):
 
 @pytest.mark.parametrize("version", [4, 6])
 @pytest.mark.parametrize("forward", ["nat", "dr"])
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 @pytest.mark.long(unless=["nat-4", "dr-6"])
 def test_datagrams_leave_a_failed_server(make_cluster, forward, version):
     """With fo, s1 gets them first, and then s2."""

@@ -118,7 +118,7 @@ def write_for_ever(site, stop: threading.Event) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.limit(400)
+@pytest.mark.timeout(400)
 @pytest.mark.parametrize("method", METHODS)
 def test_a_pair_has_one_writer_and_does_not_fail_back(make_site, method):
     site = make_site(method, directors=2)
@@ -174,7 +174,7 @@ def test_a_pair_has_one_writer_and_does_not_fail_back(make_site, method):
 
 
 @pytest.mark.long
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 @pytest.mark.parametrize("method", METHODS)
 def test_every_removal_resets_idle_clients(make_site, method):
     site = make_site(method)

@@ -52,7 +52,7 @@ def two_ends():
 
 @pytest.mark.parametrize("vip, server", [("192.0.2.1", "10.0.1.2"), ("[2001:db8:f::1]", "[2001:db8:1::2]")])
 @pytest.mark.parametrize("method", ["-m", "-g", "-i"])
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 def test_a_link_goes_while_servers_are_behind_it(two_ends, vip, server, method):
     """The route that a server keeps must not hold the device: `ip link del` waits until nothing does."""
     sh(f"ip netns exec near ipvsadm -A -u {vip}:80; ip netns exec near ipvsadm -a -u {vip}:80 -r {server}:80 {method}")
@@ -62,7 +62,7 @@ def test_a_link_goes_while_servers_are_behind_it(two_ends, vip, server, method):
     assert "waiting for to0" not in sh("dmesg")
 
 
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 @pytest.mark.short
 def test_generation_events_and_batches():
     """Our second family; without services in this namespace, and none are left."""
@@ -71,7 +71,7 @@ def test_generation_events_and_batches():
     assert "FAIL" not in told and told.count("ok ") > 30, told
 
 
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 def test_batches_under_traffic():
     assert "none of them lost" in sh(f"{sys.executable} {TESTS}/kmod/vm/batches.py --seconds 4")
 

@@ -47,7 +47,7 @@ def seconds_to_end(namespaces: int, with_service: bool = False) -> float:
     return time.monotonic() - begun
 
 
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 def test_namespaces_end_together():
     """None waits for the one before, and those without IPVS do not wait at all."""
     seconds_to_end(1)

@@ -150,7 +150,7 @@ def transcript(world: stage.World, six: bool, method: int, fast_path: int, prepa
 
 @pytest.mark.parametrize("six", [False, True], ids=["ipv4", "ipv6"])
 @pytest.mark.parametrize("method", METHODS.values(), ids=list(METHODS))
-@pytest.mark.limit(9000)  # this machine's clock leaps while it waits for the host; its timeout is in real time
+@pytest.mark.timeout(9000)  # this machine's clock leaps while it waits for the host; its timeout is in real time
 def test_the_same_leaves_with_it_and_without(six, method):
     stage.prepare_machine()
     world = stage.World()
@@ -165,7 +165,7 @@ def test_the_same_leaves_with_it_and_without(six, method):
 @pytest.mark.parametrize("name, forward, family", [("guide", "nat", "ipv4"), ("firewalld", "nat", "ipv4"), ("firewalld", "dr", "ipv6"),
                                                    ("ufw", "nat", "ipv6"), ("ufw", "tun", "ipv4")])
 @pytest.mark.long(unless=["guide-nat-ipv4"])
-@pytest.mark.limit(9000)
+@pytest.mark.timeout(9000)
 def test_the_same_leaves_behind_a_firewall(tmp_path, name, forward, family):
     def raise_firewall(traffic: Traffic) -> None:
         with traffic.field.director.inside():

@@ -166,7 +166,7 @@ ONLY_IPV4 = ("curl, PASV", "curl, PORT")
 
 
 @VERSIONS
-@pytest.mark.limit(600)
+@pytest.mark.timeout(600)
 def test_every_client_gets_its_file_from_both_servers(cluster, version):
     url = service(cluster, version=version)
     for name, command in CLIENTS.items():
@@ -190,7 +190,7 @@ def test_a_reply_in_two_segments(cluster):
     assert done.stdout == "pieces"
 
 
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 @pytest.mark.parametrize("announced", ["virtual", "0.0.0.0"])
 def test_a_server_that_announces_another_address(cluster, announced):
     server = cluster["s1"]
@@ -207,7 +207,7 @@ def test_a_server_that_announces_another_address(cluster, announced):
     process.stop()
 
 
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 @pytest.mark.parametrize("tracked", [0, 1])
 def test_tracking_forgets_the_session(cluster, tracked):
     """And a firewall that drops what tracking calls invalid has nothing to drop."""
@@ -230,7 +230,7 @@ def test_tracking_forgets_the_session(cluster, tracked):
     assert out == "s1\ns1\n" and session.returncode == 0, shown
 
 
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 @pytest.mark.parametrize("active", [False, True])
 def test_a_transfer_survives_weight_0_and_the_removal_of_its_server(cluster, active):
     url = service(cluster, ["s1"]).replace("name", "large")

@@ -158,7 +158,7 @@ def test_forged_records_do_not_use_the_ports_up(site):
 
 
 @pytest.mark.long
-@pytest.mark.limit(400)
+@pytest.mark.timeout(400)
 def test_ports_run_out_only_for_established_connections(site):
     own, server = site["d1"].address(), site["s1"].address()
     where = site.service(4, "s1", sources=[own])

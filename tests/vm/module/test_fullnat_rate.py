@@ -22,7 +22,7 @@ RATE, SECONDS, BURST = 5000, 600, 50
 CLIENT, VIP, SERVER = "10.9.0.200", "10.9.0.1", "10.9.0.11"
 
 
-@pytest.mark.limit(2 * SECONDS)
+@pytest.mark.timeout(2 * SECONDS)
 def test_5000_queries_a_second_from_one_client_are_all_answered(make_cluster):
     """Client and server are behind a tun device. The timeout is lvsd's for DNS."""
     node = make_cluster(Topology(("lan",), (Node("d1", DIRECTOR, (Link("lan", ("192.0.2.2/24",)),)),)))["d1"]

@@ -225,7 +225,7 @@ def test_an_entry_that_is_out_of_date_gets_no_bytes_of_the_next_client(site, ser
         assert "packets 0 " in listed()
 
 
-@pytest.mark.limit(3600)
+@pytest.mark.timeout(3600)
 @pytest.mark.long(unless=["2000"])
 @pytest.mark.parametrize("count", (2000, 100_000))
 def test_nobody_gets_a_byte_of_another_client(site, count):

@@ -11,7 +11,7 @@ LAB = {"size": "long", "ipvs": "bundled", "memory": 2048, "timeout": 900}
 CHURN = Path(__file__).resolve().parents[2] / "kmod/vm/churn.py"
 
 
-@pytest.mark.limit(600)
+@pytest.mark.timeout(600)
 def test_nothing_is_left_after_churn():
     done = subprocess.run([sys.executable, CHURN, "--seconds", "24", "--round", "6"], stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True)

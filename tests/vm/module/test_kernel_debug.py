@@ -51,7 +51,7 @@ def test_the_module_is_watched():
     assert "__asan_" in wants and "__ubsan_handle_" in wants
 
 
-@pytest.mark.limit(900)
+@pytest.mark.timeout(900)
 def test_cases():
     """Their results are compared with the kernel's own module elsewhere; here they only have to get through."""
     only = [word for pattern in CASES for word in ("--only", pattern)]
@@ -62,13 +62,13 @@ def test_cases():
     assert not kernel_complaints()
 
 
-@pytest.mark.limit(600)
+@pytest.mark.timeout(600)
 def test_every_allocation_fails_once():
     assert run(KERNEL / "nomem.py").endswith("0 failed\n")
     assert not kernel_complaints()
 
 
-@pytest.mark.limit(600)
+@pytest.mark.timeout(600)
 def test_the_fast_path_while_its_surroundings_change():
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_fast_path.py"), "-k",
         "test_a_device or test_a_route or test_a_neighbour or test_a_path or test_answers_stop or (test_a_rule and input) or "
@@ -76,27 +76,27 @@ def test_the_fast_path_while_its_surroundings_change():
     assert not kernel_complaints()
 
 
-@pytest.mark.limit(600)
+@pytest.mark.timeout(600)
 def test_retries_and_tunnels_over_the_other_family():
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).parents[1] / "failures/test_retry.py", "-k",
         "a_tunnel_over or if_no_other_is_left or port_of_a_closed_one")
     assert not kernel_complaints()
 
 
-@pytest.mark.limit(600)
+@pytest.mark.timeout(600)
 def test_helpers_and_merged_packets():
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_bundled_limits.py"), "-k", "not rtnl")
     assert not kernel_complaints()
 
 
-@pytest.mark.limit(600)
+@pytest.mark.timeout(600)
 def test_the_heartbeat():
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_vrrp_tx.py"), "-k",
         "test_commands or falls_silent")
     assert not kernel_complaints()
 
 
-@pytest.mark.limit(1800)
+@pytest.mark.timeout(1800)
 def test_the_synchronisation():
     """By unicast between peers, by multicast with noise and forged records, and with the FTP helper."""
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).parents[1] / "sync/test_bundled_peers.py",
@@ -104,20 +104,20 @@ def test_the_synchronisation():
     assert not kernel_complaints()
 
 
-@pytest.mark.limit(1800)
+@pytest.mark.timeout(1800)
 def test_attacks():
     assert run(KERNEL / "attacks.py").endswith("every bound holds\n")
     assert not kernel_complaints()
 
 
-@pytest.mark.limit(1200)
+@pytest.mark.timeout(1200)
 def test_late_binding():
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_late_binding.py"), "-k",
         "not (loss or different_options or outlive or without_a_gateway or cookies or stalled)")
     assert not kernel_complaints()
 
 
-@pytest.mark.limit(1800)
+@pytest.mark.timeout(1800)
 def test_full_nat():
     """This kernel has no IPsec and no Multipath TCP, and is too slow to use up the ports in a minute."""
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", *sorted(Path(__file__).parent.glob("test_fullnat*.py")), "-k",
@@ -125,7 +125,7 @@ def test_full_nat():
     assert not kernel_complaints()
 
 
-@pytest.mark.limit(900)
+@pytest.mark.timeout(900)
 def test_the_fast_path_behind_a_firewall():
     """This kernel cannot load the rules of firewalld."""
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_fast_path_firewall.py"), "-k",
@@ -133,7 +133,7 @@ def test_the_fast_path_behind_a_firewall():
     assert not kernel_complaints()
 
 
-@pytest.mark.limit(600)
+@pytest.mark.timeout(600)
 def test_churn():
     assert "no complaint, no leak" in run(KERNEL / "churn.py", "--seconds", 20, "--round", 6)
 
@@ -143,7 +143,7 @@ def unreferenced() -> list[str]:
     return LEAKS.read_text().splitlines()
 
 
-@pytest.mark.limit(600)
+@pytest.mark.timeout(600)
 def test_nothing_has_leaked():
     """The module is unloaded, so that nothing it had is a root any more. Memory that a scan takes for lost because it was
     just on its way between two lists, the next one finds."""

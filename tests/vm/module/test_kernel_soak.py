@@ -12,7 +12,7 @@ LAB = {"size": "long", "ipvs": "bundled", "memory": 2048, "timeout": 5400}
 SOAK = Path(__file__).resolve().parents[2] / "kmod/vm/soak.py"
 
 
-@pytest.mark.limit(5000)
+@pytest.mark.timeout(5000)
 def test_an_hour_leaves_nothing():
     seconds = os.environ.get("LVSD_SOAK_SECONDS", "3600")
     done = subprocess.run([sys.executable, SOAK, "--seconds", seconds], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)

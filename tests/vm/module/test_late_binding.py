@@ -446,7 +446,7 @@ def test_a_client_cannot_refuse_in_the_name_of_its_server(site, ghost):
 
 
 @pytest.mark.long
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 def test_stalled_clients_give_way_when_memory_is_short(site, ghost):
     """Each takes 16 KiB, because its data is behind a gap."""
     with site.connect() as silent:
@@ -513,7 +513,7 @@ def test_a_flood_costs_cookies_and_no_memory(site, ghost):
 # ---- changes; these come last
 
 
-@pytest.mark.limit(400)
+@pytest.mark.timeout(400)
 def test_bound_connections_outlive_reloads_workers_lvsd_and_the_director(site):
     director, sessions = site.director, []
 

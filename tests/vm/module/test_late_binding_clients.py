@@ -63,7 +63,7 @@ def site():
         hosts.write_text(before)
 
 
-@pytest.mark.limit(600)
+@pytest.mark.timeout(600)
 @pytest.mark.parametrize("client", CLIENTS)
 def test_the_client_reaches_its_server(site, client):
     site.seen.clear()

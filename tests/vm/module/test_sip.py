@@ -61,7 +61,7 @@ def calls(cluster, version: int, transport: str, options: str) -> tuple[list[int
     return [int(number) for number in counted], shown
 
 
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 @pytest.mark.parametrize("version", [4, 6])
 def test_calls_over_udp_stay_with_their_server(cluster, version):
     had, shown = calls(cluster, version, "u1", "-p 60 --pe sip --ops")
@@ -72,7 +72,7 @@ def test_calls_over_udp_stay_with_their_server(cluster, version):
     assert len(set(re.findall(rf" sip +(\S+@{client})\s", shown))) == CALLS, shown
 
 
-@pytest.mark.limit(300)
+@pytest.mark.timeout(300)
 def test_calls_over_tcp_stay_with_their_client(cluster):
     had, shown = calls(cluster, 4, "t1", "-p 60 --pe sip")
     assert sorted(had) == [0, 1] and "pe sip" in shown

@@ -19,7 +19,7 @@ from labkit.routers import DIRECTORS, VIP, VIP6, Changes, config, holds, instanc
 from labkit.waiting import leaps_of_at_most, wait_for
 
 LAB = {"ipvs": "bundled", "memory": 2048, "icount": True, "timeout": 1200}
-pytestmark = pytest.mark.limit(9000)  # the machine's timeout is in real time, and ends a test that hangs
+pytestmark = pytest.mark.timeout(9000)  # the machine's timeout is in real time, and ends a test that hangs
 
 SO_TIMESTAMPNS, ETH_P_ALL, VRRP = 35, 3, 112
 BOTH = (f"{VIP}/24", f"{VIP6}/64")
