@@ -49,7 +49,7 @@ _lvsctl() {
     [[ $COMP_WORDBREAKS == *:* ]] && COMPREPLY=("${COMPREPLY[@]#"${current%"${current##*:}"}"}")
 }
 _lvsctl_commands() {
-    sed -n '/^Subcommands:/,$s/^  \([a-z][a-z-]*\) .*/\1/p' <<<"$1"
+    sed -n '/^Options:/,$s/^  \([a-z][a-z-]*\) .*/\1/p' <<<"$1"
 }
 _lvsctl_options() {
     printf '%s\n' --socket --system --no-pager

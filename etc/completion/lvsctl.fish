@@ -2,7 +2,7 @@
 # fish completion for lvsctl(1). It reads commands, options and arguments from `lvsctl --help`, and the names of routers,
 # services and servers from the running lvsd. So a new command or option needs no change here.
 function __lvsctl_commands
-    printf '%s\n' $argv | sed -n '/^Subcommands:/,$s/^  \([a-z][a-z-]*\)  *\(.*\)/\1\t\2/p'
+    printf '%s\n' $argv | sed -n '/^Options:/,$s/^  \([a-z][a-z-]*\)  *\(.*\)/\1\t\2/p'
 end
 function __lvsctl_names --argument-names list columns
     lvsctl $argv[3..-1] --no-pager $list 2>/dev/null | awk "NR > 1 { print $columns }" | sort -u

@@ -297,7 +297,7 @@ public:
         app.add_flag("--force", force_, "leave even if no other director announces anything");
         app.footer(
             "Routers are told to prefer other directors. When the traffic has left, or after `leave_timeout`, the "
-            "addresses are withdrawn and this command ends. The order survives restarts; lvsctl join ends it.");
+            "addresses are withdrawn and this command ends. The order survives restarts; lvsctl return ends it.");
     }
     int run(const Context& context) override { return change_membership(context, {"Leave", {force_}}, "left"); }
 
@@ -317,12 +317,14 @@ constexpr std::array kChange{
     CommandRow{"enable", "end `disable`, `drain` or `maintenance`", make_command<Enable>},
     CommandRow{"disable", "remove a server at once, without waiting for its connections to end", make_command<Disable>},
     CommandRow{"maintenance", "drain a server and ignore it in the state of its service", make_command<Maintenance>},
-    CommandRow{"failover", "make the other director master", make_command<Failover>},
+    CommandRow{"failover", "make the other director master at once", make_command<Failover>},
     CommandRow{"hold", "prevent this director from becoming master", make_command<Hold>},
     CommandRow{"release", "end `hold` or `failover`", make_command<Release>},
-    CommandRow{"leave", "hand the traffic to the other active directors, then withdraw", make_command<Leave>},
-    CommandRow{"join", "end `leave`", make_command<Join>},
+    CommandRow{"leave", "with BGP: move the traffic to the other directors, then withdraw", make_command<Leave>},
+    CommandRow{"return", "end `leave`", make_command<Join>},
+    CommandRow{"join", "", make_command<Join>},
     CommandRow{"weight", "set the weight of a server in place of the configured one", make_command<SetWeight>},
+    CommandRow{"server", "add or remove a server without changing the configuration file", nullptr},
     CommandRow{"server add", "add a server to a service without changing the configuration file",
                make_command<AddServer>},
     CommandRow{"server remove", "drain and remove a server that `server add` has added", make_command<RemoveServer>},

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The interface between lvsctl's main.cpp and its commands. To add a command, write it in a file of its own and list
-// its table in kTables of main.cpp.
+// its table in kTables of main.cpp, and its name in kHelp.
 //
 // A Command declares its options in declare() and does its work in run(). It exists until lvsctl exits. main.cpp adds
 // the options that every command has: --socket, --system, --json, --no-pager.
@@ -44,7 +44,7 @@ public:
 struct CommandRow {
     std::string_view name;     // "status"; "config check": a command in a group, which may be an earlier command
     std::string_view summary;  // empty: a former name, which --help does not list
-    std::unique_ptr<Command> (*make)();
+    std::unique_ptr<Command> (*make)();  // null: a group that is no command itself
 };
 
 template <class T>

@@ -3,6 +3,7 @@
 // lvsctl: shows and changes the state of a running lvsd. Tables of commands (command.hpp) define the command line.
 #include <algorithm>
 #include <map>
+#include <sstream>
 #include <vector>
 
 #include "lvsd/ctl/command.hpp"
@@ -18,6 +19,21 @@ constexpr std::span<const ctl::CommandRow> (*kTables[])() = {
     ctl::show_commands,  ctl::top_commands,    ctl::trace_commands,      ctl::doctor_commands,  ctl::watch_commands,
     ctl::apply_commands, ctl::change_commands, ctl::switchover_commands, ctl::cluster_commands, ctl::config_commands};
 
+// The list of commands in --help. A command that is missing here comes last, under "Subcommands".
+struct HelpSection {
+    const char* heading;
+    const char* commands;
+};
+
+constexpr HelpSection kHelp[] = {
+    {"Show the state", "status top services servers routers checks certificates version"},
+    {"Find a fault", "doctor trace watch"},
+    {"Change the configuration", "plan apply confirm history rollback reload"},
+    {"Take servers out and in", "drain undrain maintenance disable enable weight server"},
+    {"Move traffic between directors", "switchover failover hold release leave return"},
+    {"Set up", "cluster config import"},
+};
+
 struct Frame {
     CLI::App app{
         "lvsctl: shows and changes the state of a running lvsd.\n"
@@ -25,7 +41,7 @@ struct Frame {
     ctl::Context context;
     bool system = false;
     bool no_pager = false;
-    std::map<std::string, CLI::App*> groups;
+    std::map<std::string, CLI::App*> by_name;
     std::vector<std::unique_ptr<ctl::Command>> commands;
     ctl::Command* chosen = nullptr;
 };
@@ -41,24 +57,29 @@ void declare_common(Frame& frame) {
     frame.app.add_flag("--no-pager", frame.no_pager, "print long tables without a pager");
 }
 
-// Adds the subcommand `name`. "config check" becomes the subcommand "check" of the group "config".
-CLI::App* place_of(Frame& frame, std::string_view name, std::string_view summary) {
+// The subcommand `name`, which is added if it is new. "config check" is the subcommand "check" of "config".
+CLI::App* place_of(Frame& frame, const std::string& name) {
+    auto*& app = frame.by_name[name];
+    if (app != nullptr) return app;
     const auto space = name.find(' ');
-    const std::string group(name.substr(0, space));
-    auto*& parent = frame.groups[group];
-    if (space == std::string_view::npos) return parent = frame.app.add_subcommand(group, std::string(summary));
-    if (parent == nullptr) {
-        parent = frame.app.add_subcommand(group, "commands about the " + group);
-        parent->require_subcommand(1)->fallthrough();
-    }
-    return parent->add_subcommand(std::string(name.substr(space + 1)), std::string(summary));
+    if (space == std::string::npos) return app = frame.app.add_subcommand(name);
+    return app = place_of(frame, name.substr(0, space))->add_subcommand(name.substr(space + 1))->group("Subcommands");
 }
 
 void declare_commands(Frame& frame) {
+    for (const auto& section : kHelp) {
+        std::istringstream names(section.commands);
+        for (std::string name; names >> name;)
+            place_of(frame, name)->group(section.heading);
+    }
     for (const auto table : kTables)
         for (const auto& row : table()) {
-            auto* app = place_of(frame, row.name, row.summary);
+            auto* app = place_of(frame, std::string(row.name))->description(std::string(row.summary));
             if (row.summary.empty()) app->group("");
+            if (row.make == nullptr) {
+                app->require_subcommand(1);
+                continue;
+            }
             auto* command = frame.commands.emplace_back(row.make()).get();
             app->add_flag("--json", frame.context.json, "print JSON for programs");
             command->declare(*app);

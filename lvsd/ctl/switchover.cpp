@@ -116,7 +116,7 @@ private:
 };
 
 constexpr std::array kSwitchover{
-    CommandRow{"switchover", "move all addresses and connections to the other director, and wait for it",
+    CommandRow{"switchover", "a planned failover: check the other director first, and wait until it is master",
                make_command<Switchover>},
     CommandRow{"hand-over", "", make_command<Switchover>}};
 

@@ -90,6 +90,7 @@ private:
 };
 
 constexpr std::array kConfig{
+    CommandRow{"config", "check a configuration file, or write a first one", nullptr},
     CommandRow{"config check", "check a configuration file and print every error in it", make_command<ConfigCheck>},
     CommandRow{"config new", "ask five questions and write a configuration file", make_command<ConfigNew>},
     CommandRow{"import", "print the configuration of keepalived, HAProxy, ldirectord or ipvsadm as lvsd.toml",
