@@ -75,7 +75,7 @@ std::string describe_waiting(Waiting waiting, const model::VirtualRouter* router
     const auto interface = router == nullptr ? "the interface" : "interface " + router->interface;
     switch (waiting) {
         case Waiting::none:
-            return "nothing is missing any more";
+            return "ready to take part in the election";
         case Waiting::interface:
             return fmt::format("FAULT: {} does not exist", interface);
         case Waiting::link:

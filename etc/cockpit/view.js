@@ -43,7 +43,7 @@ const button = (label, action, target, more = {}) => element("button", {"data-ac
 
 function routerLine(router, instance, now) {
     const order = instance.held || instance.yields ? button("Release", "release", router.name)
-        : instance.state === "master" ? button("Hand over", "failover", router.name) : "";
+        : instance.state === "master" ? button("Fail over", "failover", router.name) : "";
     const addresses = instance.addresses.slice(0, 3).join(" ") + (instance.addresses.length > 3 ? " …" : "");
     const state = instance.state === "waiting" ? "FAULT" : instance.state;
     return line(`${router.name} ${addresses} `, toned(instance.state, state), ` for ${since(instance.since_us, now)} `, order,

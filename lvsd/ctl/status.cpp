@@ -276,7 +276,7 @@ std::string role_text(const Snapshot& snapshot) {
     const auto& name = snapshot.cluster.name.empty() ? snapshot.daemon.hostname : snapshot.cluster.name;
     const bool knows_routers = std::ranges::count(snapshot.daemon.alerts, "starting", &Alert::kind) == 0;
     if (all == 0) return name + (knows_routers && snapshot.routers.empty() ? " has no virtual router" : " is starting");
-    if (masters == all || backups == all) return name + (masters == all ? " is master" : " is standby");
+    if (masters == all || backups == all) return name + (masters == all ? " is master" : " is backup");
     return fmt::format("{} is master of {} of {} virtual routers", name, masters, all);
 }
 

@@ -198,7 +198,7 @@ struct ServiceChanged {
 struct QuorumChanged {
     std::string service;
     bool held = false;
-    std::string reason;  // "weight 1 of 2"
+    std::string reason;  // "weight 1, needs 2"
 };
 struct PanicChanged {  // the service starts or stops using servers that fail their checks
     std::string service;

@@ -447,7 +447,7 @@ void ServerSelector::emit_changes(const Service& service, const Mode& before, Ch
     if (service.status.is_leaving || !needs_servers(service)) return;
     if (service.mode.quorum != before.quorum)
         out.emplace_back(QuorumChanged{config.name, service.mode.quorum,
-                                       fmt::format("weight {} of {}", weight_of(service.sums), quorum_of(config))});
+                                       fmt::format("weight {}, needs {}", weight_of(service.sums), quorum_of(config))});
     if (service.mode.panic != before.panic)
         out.emplace_back(
             PanicChanged{config.name, service.mode.panic,
@@ -466,7 +466,7 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
                                            : "its routes need no server";
     if (sums.partly_down != 0) status.reason += fmt::format(", {} not in all their routes", sums.partly_down);
     if (!service.mode.quorum && sums.ready != 0)
-        status.reason += fmt::format(", no quorum: weight {} of {}", weight_of(sums), quorum_of(*status.config));
+        status.reason += fmt::format(", no quorum: weight {}, needs {}", weight_of(sums), quorum_of(*status.config));
     if (const auto routes = service.routes.without_quorum; service.mode.quorum && routes != 0)
         status.reason += fmt::format(", no quorum in {} of {} routes", routes, status.routes.size());
     if (sums.other_role != 0 && sums.ready == 0)

@@ -111,7 +111,7 @@ constexpr std::array kGlobal{
          .max = 3600 * kSecond,
          .doc = "If lvsd restarts or crashes, this director keeps its virtual and announced addresses for this time, "
                 "and the kernel goes on balancing. If lvsd has not started again by then, another director takes "
-                "over. With our kernel module a master also keeps its role while lvsd stalls for this time. With "
+                "over. With lvsd's module a master also keeps its role while lvsd stalls for this time. With "
                 "\"0s\" another director takes over at once. Services with `routes` are not served meanwhile, so with "
                 "them another director takes over after `proxy_restart_lease` at the latest.",
          .example = R"("3s")"}),

@@ -506,7 +506,7 @@ constexpr std::array kSync{
          .min = 1,
          .max = 15,
          .doc = "The network interface that leads to the other directors. The connections are not encrypted, and "
-                "only our kernel module authenticates them, so a network without clients is best. "
+                "only lvsd's module authenticates them, so a network without clients is best. "
                 "Directors with [announce] and without virtual routers need this key, also to find each other. "
                 "Default: that of the virtual router with the lowest `vrid`.",
          .example = R"("eth1")"})),

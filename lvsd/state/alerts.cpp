@@ -76,13 +76,13 @@ DriverAlert alert_for(DriverFailure::Job job) {
                     "modprobe ip_vs_ftp; cat /proc/net/ip_vs_app"};
         case Job::reset:
             return {kDriver, "some idle clients of a removed server got no reset",
-                    "systemctl reload lvsd  # ends this alert"};
+                    "lvsctl reload  # ends this alert"};
         case Job::warden:
             return {kDriver, "no warden would stand in for lvsd after a restart or a crash",
                     "journalctl -u lvsd -p warning -n 20"};
         case Job::notify:
             return {kDriver, "the last run of a notify program failed",
-                    "journalctl -u lvsd LVSD_EVENT=notify-failed  # correct it, then: systemctl reload lvsd"};
+                    "journalctl -u lvsd LVSD_EVENT=notify-failed  # correct it, then: lvsctl reload"};
     }
     std::unreachable();
 }
@@ -131,7 +131,7 @@ public:
                 "this lvsd waits for its checks and for IPVS", "lvsctl checks");
         if (!troubles.routers.empty())
             add(kWaiting, {}, "the virtual routers do not run as they are configured", troubles.routers,
-                "systemctl reload lvsd  # tries again");
+                "lvsctl reload  # tries again");
         check_cluster(snapshot_.cluster);
         check_replication(troubles);
         check_unable(snapshot_.daemon);
@@ -171,7 +171,7 @@ public:
                 "man lvsd.toml  # access_log_file, webroot, transparent");
         if (!troubles.metrics.empty())
             add(kMetrics, {}, "lvsd does not serve its metrics", troubles.metrics,
-                "systemctl reload lvsd  # once `listen` of [metrics] is free");
+                "lvsctl reload  # once `listen` of [metrics] is free");
         for (const auto& name : troubles.absent_holds)
             add(kHeld, {}, fmt::format("virtual router {} is not configured, and would return as held", name),
                 "an operator ran lvsctl hold", "lvsctl release " + name);
@@ -180,7 +180,7 @@ public:
                 troubles.unstored, "df /var/lib/lvsd  # or the directory of --state-dir");
         if (!troubles.damage.empty())
             add(kStateFile, {}, "the stored state was damaged, so a part of it may be lost", troubles.damage,
-                "lvsctl servers; lvsctl routers; lvsctl certificates  # check them, then: systemctl reload lvsd");
+                "lvsctl servers; lvsctl routers; lvsctl certificates  # check them, then: lvsctl reload");
         std::stable_partition(out_.begin(), out_.end(), [](const Alert& each) { return each.is_urgent; });
         return std::move(out_);
     }
@@ -208,12 +208,12 @@ private:
             else
                 add(kCluster, {}, warning, "",
                     cluster.members.empty()
-                        ? "lvsd --print-effective  # compare both, then: systemctl reload lvsd"
+                        ? "lvsd --print-effective  # compare both, then: lvsctl apply"
                         : "lvsd --print-effective  # compare both, then on the right one: lvsctl apply");
         for (const auto& peer : cluster.peers)
             check_peer(peer);
         if (cluster.membership == "left")
-            add(kLeft, {}, "this director announces nothing", "an operator ran lvsctl leave", "lvsctl join");
+            add(kLeft, {}, "this director announces nothing", "an operator ran lvsctl leave", "lvsctl return");
         if (!cluster.channel || !cluster.peers.empty()) return;
         constexpr std::string_view kNobody = "no other director is reachable, so nobody would take over";
         for (const auto& router : snapshot_.routers)
@@ -344,9 +344,9 @@ private:
                 config.changed_error, "lvsd --check --config " + config.path);
         else if (config.changed != WallTime{})
             add(kNotLoaded, config.changed, "the configuration on disk is not loaded", refusal,
-                snapshot_.cluster.members.empty() ? "lvsctl plan; systemctl reload lvsd" : "lvsctl plan; lvsctl apply");
+                "lvsctl plan; lvsctl apply");
         else if (!config.last_ok)
-            add(kRefused, config.last_attempt, refusal, "", "systemctl reload lvsd");
+            add(kRefused, config.last_attempt, refusal, "", "lvsctl reload");
     }
 
     void check_router(const Router& router, const RouterInstance& instance) {
@@ -371,7 +371,7 @@ private:
             add(kUnheld, {},
                 fmt::format("no virtual router and no interface has {}, so no client reaches {}",
                             to_string(*service.unheld), service.name),
-                "", "add it to `addresses` of a virtual router, then: systemctl reload lvsd");
+                "", "add it to `addresses` of a virtual router, then: lvsctl apply");
         bool is_starting = false;
         for (const auto& server : service.servers) {
             is_starting |= server.state == ServerState::starting;

@@ -231,7 +231,7 @@ struct Peer {  // another director of this cluster, as it reports itself on the 
     PeerState state = PeerState::present;
     WallTime since;  // the last change of `state`
     WallTime heard;
-    std::string summary;  // "lb-b standby, ready, same configuration"
+    std::string summary;  // "lb-b backup, ready, same configuration"
     std::string version;
     std::uint32_t routers = 0;
     std::uint32_t masters = 0;  // routers of which it is master

@@ -127,7 +127,7 @@ Result<std::string> save_copy(const FileChange& change, const std::string& copie
         fmt::format("{}/{}.{:08x}", copies, fs::path(change.path).filename().string(), hash_of(*change.former) >> 32U);
     if (auto written = write_file_atomically(copy, *change.former, 0600); !written)
         return std::unexpected(written.error());
-    return fmt::format("{} had a text of its own, and was {}; a copy is {}", change.path,
+    return fmt::format("{} had local changes, and was {}; a copy is {}", change.path,
                        change.next != nullptr ? "replaced" : "removed", copy);
 }
 

@@ -82,7 +82,7 @@ std::string words_of(const peers::Difference& difference, const std::string& own
 }
 
 std::string role_words(const Peer& peer) {
-    if (peer.masters == 0) return "standby";
+    if (peer.masters == 0) return "backup";
     return peer.masters == peer.routers ? "master"
                                         : fmt::format("master of {} of {} virtual routers", peer.masters, peer.routers);
 }
@@ -368,7 +368,7 @@ std::optional<events::Event> event_of(Notice::Kind kind, const Peer& peer, const
         case Notice::Kind::stopped:
             out.id = &ev::peer_state;
             out.level = kind == Notice::Kind::gone ? Level::warning : Level::notice;
-            out.message = kind == Notice::Kind::present ? peer.name + " is here" : peer.summary;
+            out.message = kind == Notice::Kind::present ? peer.name + " is reachable" : peer.summary;
             out.to = state::to_string(peer.state);
             break;
         case Notice::Kind::contested:

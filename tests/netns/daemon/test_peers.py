@@ -43,7 +43,7 @@ def start_pair(cluster, **more):
 
 def test_a_healthy_pair_knows_each_other(cluster):
     first, second = start_pair(cluster)
-    says(first, "\nlb-b standby, ready, same configuration\n", "the cluster link is not authenticated")
+    says(first, "\nlb-b backup, ready, same configuration\n", "the cluster link is not authenticated")
     says(second, "\nlb-a master, ready, same configuration\n")
     peer = second.status()["cluster"]["peers"][0]
     assert peer["ways"][0]["address"] == cluster["d1"].address() and peer["ways"][0]["interface"] == "eth0"
@@ -54,18 +54,18 @@ def test_a_healthy_pair_knows_each_other(cluster):
 
 def test_a_director_that_dies_is_gone(cluster):
     first, second = start_pair(cluster)
-    says(first, "lb-b standby, ready")
+    says(first, "lb-b backup, ready")
     second.kill()
     says(first, "lb-b is gone, silent for")
     wait_for(lambda: "lb-b is gone" in first.log(), PROMISED, "the event")
     second.start()
-    says(first, "lb-b standby, ready")
+    says(first, "lb-b backup, ready")
 
 
 def test_two_masters_are_named_on_both(cluster):
     """A firewall drops VRRP alone."""
     first, second = start_pair(cluster)
-    says(first, "lb-b standby, ready")
+    says(first, "lb-b backup, ready")
     for node in (cluster["d1"], cluster["d2"]):
         node.run(["iptables", "-A", "INPUT", "-p", "112", "-j", "DROP"])
     wait_for(lambda: holds(cluster["d1"]) and holds(cluster["d2"]), 20, "both hold the address")
@@ -86,7 +86,7 @@ def test_two_masters_on_a_network_that_is_broken(make_cluster):
     first = Director(d1, named("lb-a", 150, addresses=addresses)).start()
     second = Director(d2, named("lb-b", 100, addresses=addresses)).start()
     wait_master(d1, d2, cluster.topology.vip)
-    says(first, "lb-b standby, ready")
+    says(first, "lb-b backup, ready")
     for node in (d1, d2):
         node.run(["iptables", "-A", "INPUT", "-i", "eth0", "-j", "DROP"])
     wait_for(lambda: holds(d1, cluster.topology.vip) and holds(d2, cluster.topology.vip), 20, "both hold the address")
@@ -96,7 +96,7 @@ def test_two_masters_on_a_network_that_is_broken(make_cluster):
 
 def test_another_configuration_is_named_on_both(cluster):
     first, second = start_pair(cluster)
-    says(first, "lb-b standby, ready, same configuration")
+    says(first, "lb-b backup, ready, same configuration")
     other = named("lb-b", 100, interval="60ms")
     second.config.write_text(other)
     os.utime(second.config, (time.time() + 720, time.time() + 720))
@@ -104,7 +104,7 @@ def test_another_configuration_is_named_on_both(cluster):
     says(first, "lb-b has another configuration", ": advert_interval of router web differs")
     says(second, "lb-a has another configuration", ": advert_interval of router web differs")
     second.accept(named("lb-b", 120))  # a priority is each director's own
-    says(first, "lb-b standby, ready, same configuration")
+    says(first, "lb-b backup, ready, same configuration")
     assert "peer-config: lb-b has another configuration" in first.log()
 
 
@@ -128,7 +128,7 @@ def test_only_the_right_key_is_heard(cluster, tmp_path):
     says(first, f"{cluster['d2'].address()} has another key for the cluster link", "no other director is reachable")
     keys["b"].write_text("a" * 32)
     second.accept(named("lb-b", 100, cluster_keys=with_key.format(keys["b"])))
-    says(first, "lb-b standby, ready, same configuration")
+    says(first, "lb-b backup, ready, same configuration")
     assert "not authenticated" not in first.screen()
     keys["b"].write_text("short")
     second.reload(named("lb-b", 100, cluster_keys=with_key.format(keys["b"])))
@@ -148,7 +148,7 @@ def test_two_clusters_on_one_network_ignore_each_other(cluster):
         wait_for(lambda one=director: one.status().get("cluster", {}).get("ignored", {}).get("cluster"), 20, "it hears the other")
         assert director.status()["cluster"]["peers"] == []
     second.accept(named("lb-b", 100))
-    says(first, "lb-b standby, ready, same configuration", deadline=20)
+    says(first, "lb-b backup, ready, same configuration", deadline=20)
     second.accept(apart)
     wait_for(lambda: first.status()["cluster"]["peers"] == second.status()["cluster"]["peers"] == [], 20, "they forget each other")
 
@@ -160,7 +160,7 @@ def test_peers_without_multicast(cluster):
     other = {"d1": cluster["d2"].address(), "d2": cluster["d1"].address()}
     first = Director(cluster["d1"], named("lb-a", 150, cluster_keys=f'peers = ["{other["d1"]}", "10.77.0.99"]')).start()
     Director(cluster["d2"], named("lb-b", 100, cluster_keys=f'peers = ["{other["d2"]}"]')).start()
-    says(first, "lb-b standby, ready", "10.77.0.99 is not reachable on the cluster link (UDP port 8849)", deadline=20)
+    says(first, "lb-b backup, ready", "10.77.0.99 is not reachable on the cluster link (UDP port 8849)", deadline=20)
 
 
 def test_the_channel_can_be_off(cluster):

@@ -115,7 +115,7 @@ def test_directors_whose_files_differ(pair):
 def test_a_file_that_was_never_loaded_and_then_is_applied(pair):
     first, page = pair[0], pair[0].page
     first.config.write_text(first.good.replace("10.0.0.2:80", "10.0.0.3:80"))
-    both_tell(pair, ("config-not-loaded", "the configuration on disk is not loaded", "systemctl reload lvsd"),
+    both_tell(pair, ("config-not-loaded", "the configuration on disk is not loaded", "lvsctl apply"),
               ("peer", "on lb-a: the configuration on disk is not loaded", "# on lb-a"))
     page.click("#plan")
     page.shows("dialog", "Apply the configuration on disk?", "10.0.0.3:80")
@@ -138,7 +138,7 @@ def test_a_director_that_cannot_balance(pair):
 def test_the_page_shows_a_failover_and_goes_grey(pair):
     first, second = pair
     first.page.click('[data-action="failover"]')
-    first.page.shows("dialog", "Hand over: web?", "lb-b standby, ready")
+    first.page.shows("dialog", "Fail over: web?", "lb-b backup, ready")
     first.page.click("#confirm")
     second.page.shows("#directors", f"took over: {first.node.address()} gave up the addresses")
     second.process.send(signal.SIGSTOP)

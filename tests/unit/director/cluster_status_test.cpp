@@ -51,7 +51,7 @@ struct ClusterStatus : testing::Test {
 };
 
 TEST_F(ClusterStatus, AHealthyPairNeedsOneLine) {
-    EXPECT_EQ(peer().summary, "lb-b standby, ready, same configuration");
+    EXPECT_EQ(peer().summary, "lb-b backup, ready, same configuration");
     EXPECT_THAT(warnings(), IsEmpty());
     member.last_report.masters = 1;
     EXPECT_EQ(peer().summary, "lb-b master, ready, same configuration");
@@ -65,7 +65,7 @@ TEST_F(ClusterStatus, WhatIsDifferentIsSaid) {
     member.last_report.version = "2";
     EXPECT_EQ(
         peer().summary,
-        "lb-b standby, NOT READY: web waits for its link, same configuration, sees 1 of 4 servers up (here 4), lvsd 2");
+        "lb-b backup, NOT READY: web waits for its link, same configuration, sees 1 of 4 servers up (here 4), lvsd 2");
     member.state = peers::PeerState::gone;
     EXPECT_EQ(peer().summary, "lb-b is gone");
     EXPECT_FALSE(peer().ready);
@@ -84,7 +84,7 @@ TEST_F(ClusterStatus, AnotherConfigurationIsNamed) {
     member.config_since = kNow - 3h;
     member.difference = {{"service www", ""}, peers::Difference::Where::there};
     EXPECT_THAT(warnings(), ElementsAre("lb-b has another configuration (2 hours older): service www is only at lb-b"));
-    EXPECT_EQ(peer().summary, "lb-b standby, ready, another configuration");
+    EXPECT_EQ(peer().summary, "lb-b backup, ready, another configuration");
     EXPECT_EQ(event_of(NoticeKind::differs, peer(), view())->message, warnings().at(0));
 }
 
