@@ -46,8 +46,8 @@ install(FILES ${PROJECT_SOURCE_DIR}/etc/completion/_lvsctl DESTINATION ${LVSD_SH
 install(FILES ${PROJECT_SOURCE_DIR}/etc/completion/lvsctl.fish DESTINATION ${LVSD_SHARE}/fish/vendor_completions.d)
 install(FILES lvsd.catalog DESTINATION ${LVSD_USR_LIB}/systemd/catalog)
 install(FILES ${PROJECT_SOURCE_DIR}/etc/prometheus/lvsd.rules.yml ${PROJECT_SOURCE_DIR}/etc/grafana/lvsd.json
-    ${PROJECT_SOURCE_DIR}/etc/messages.md ${PROJECT_SOURCE_DIR}/lvsd/dbus/api.md DESTINATION ${LVSD_SHARE}/doc/lvsd)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/etc/doc/ DESTINATION ${LVSD_SHARE}/doc/lvsd/guides FILES_MATCHING PATTERN "*.md")
+    DESTINATION ${LVSD_SHARE}/doc/lvsd)
+install(CODE "set(LVSD_DOC ${LVSD_SHARE}/doc/lvsd)" SCRIPT install_pages.cmake)
 
 # lvsd itself prints the manual and the schema of its configuration.
 add_custom_command(OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/lvsd.toml.5

@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A reader finds the guide, and meets its limits first.
+"""A reader finds the guide, and it is written for readers.
 
-The first section of a guide is "Limits". README.md links every page of etc/doc. Each search word is in a line of README.md
-that links a page with this word. A link to a section of a guide names a heading that exists.
+etc/doc/README.md links every page of etc/doc. Each search word is in a line of it that links a page with this word. The links
+of the README and the guides lead to files and headings that exist. These pages have nothing of UNWANTED.
 
   guides.py [--self-test]
 """
@@ -14,8 +14,15 @@ import sys
 from common import ROOT, expect, files, finish, read
 
 FOLDER = "etc/doc/"
-NO_GUIDES = {"forwarding.md", "operations.md", "performance.md", "stability.md", "troubleshooting.md"}  # they set nothing up
-LAST_LINE = 25  # the heading "Limits" comes no later
+INDEX = FOLDER + "README.md"
+UNWANTED = {
+    r"\A(?:(?!## ).*\n)*## Limits": "begin with the result, and put the limits last",
+    r"^```\w+ ": "a renderer hides the rest of this line; name the machine or the file in a comment",
+    r"\| *(grep|wc) ": "show the output, and leave assertions to the tests",
+    r"^key_file =": "teach `lvsctl cluster init` and `join`",
+    r"^(\$ )?systemctl reload": "teach `lvsctl apply`",
+    r"\b([Oo]ur|bundled) (kernel |IPVS )?module": "its name is \"lvsd's module\"",
+}
 WORDS = ("VIP", "split brain", "SNAT", "ACL", "rollback", "Patroni", "Ansible", "Kubernetes", "UDP")
 FENCED = re.compile(r"^```.*?^```$", re.M | re.S)
 LINK = re.compile(r"\]\(([^)#:]*)(?:#([^)]+))?\)")
@@ -32,36 +39,36 @@ def sections(text: str) -> set[str]:
     return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
-def check_limits(name: str, text: str) -> list[str]:
-    first = next((line for line in text.splitlines()[:LAST_LINE] if line.startswith("## ")), "")
-    return [] if first == "## Limits" else [f'{name}: the first section must be "## Limits", within {LAST_LINE} lines']
-
-
 def check(pages: dict[str, str], words: tuple[str, ...]) -> list[str]:
-    guides = {name: text for name, text in pages.items() if name.startswith(FOLDER)}
-    rows = [(line, {page for page, _ in links("README.md", line)}) for line in pages["README.md"].splitlines()]
-    problems = [problem for name, text in guides.items() if name.removeprefix(FOLDER) not in NO_GUIDES
-                for problem in check_limits(name, text)]
-    problems += [f"README.md: has no link to {name}" for name in guides if not any(name in linked for _, linked in rows)]
-    problems += [f'README.md: no line with "{word}" links a guide that has this word' for word in words
+    """`pages` has every file, and the text of those in Markdown."""
+    guides = {name: text for name, text in pages.items() if text and name.startswith(FOLDER) and name != INDEX}
+    front = guides | {name: pages[name] for name in ("README.md", INDEX)}
+    rows = [(line, {page for page, _ in links(INDEX, line)}) for line in pages[INDEX].splitlines()]
+    problems = [f"{name}: {found[0].splitlines()[-1]}: {advice}" for name, text in front.items() for pattern, advice in UNWANTED.items()
+                if (found := re.search(pattern, text, re.M))]
+    problems += [f"{name}: there is no {page}" for name, text in front.items() for page, _ in links(name, text) if page not in pages]
+    problems += [f"{INDEX}: has no link to {name}" for name in guides if not any(name in linked for _, linked in rows)]
+    problems += [f'{INDEX}: no line with "{word}" links a guide that has this word' for word in words
                  if not any(word in line and word in guides.get(page, "") for line, linked in rows for page in linked)]
     return problems + [f"{name}: {page} has no section #{section}" for name, text in pages.items()
                        for page, section in links(name, text)
-                       if section and page in guides and section not in sections(guides[page])]
+                       if section and pages.get(page) and section not in sections(pages[page])]
 
 
 def self_test() -> int:
-    guide = "# A VIP\n\n## Limits\n\nSee [below](#1-set-it-up-nat).\n\n## 1. Set it up (NAT)\n"
-    good = {"README.md": "| a VIP | [here](etc/doc/a.md) |\n", "etc/doc/a.md": guide}
+    guide = "# A VIP\n\nSee [below](#1-set-it-up-nat).\n\n## 1. Set it up (NAT)\n```sh\nls\n```\n## Limits\n"
+    good = {"README.md": "[guides](etc/doc/README.md)", INDEX: "| a VIP | [here](a.md) |\n", "etc/doc/a.md": guide}
 
     def changed(old: str, new: str) -> list[str]:
         return check({name: text.replace(old, new) for name, text in good.items()}, ("VIP",))
 
     expect("good", check(good, ("VIP",)))
-    expect("limits come second", changed("## Limits", "## Setup\n## Limits"), "a.md", "Limits")
-    expect("limits come late", changed("## Limits", "\n" * LAST_LINE + "## Limits"), "a.md", "Limits")
+    expect("limits come first", changed("See", "## Limits\nSee"), "a.md", "limits last")
+    expect("a hidden machine", changed("```sh", "```sh d1"), "a.md", "renderer")
+    expect("an assertion", changed("ls\n", "ls | grep x\n"), "a.md", "assertions")
+    expect("a dead link", changed("(etc/doc/README.md)", "(gone.md)"), "there is no gone.md")
     expect("the guide lacks the word", changed("# A VIP", "# An address"), "VIP")
-    expect("the README lacks the word", changed("| a VIP", "| an address"), "VIP")
+    expect("the index lacks the word", changed("| a VIP", "| an address"), "VIP")
     expect("a heading has changed", changed("(NAT)", ""), "no section #1-set-it-up-nat")
     expect("a guide is not listed", check(good | {"etc/doc/b.md": guide}, ("VIP",)), "no link to etc/doc/b.md")
     print("every planted problem was found")
@@ -69,7 +76,7 @@ def self_test() -> int:
 
 
 def main() -> int:
-    pages = {path.as_posix(): read(ROOT, path) for path in files(ROOT) if path.suffix == ".md"}
+    pages = {path.as_posix(): read(ROOT, path) if path.suffix == ".md" else "" for path in files(ROOT)}
     return finish(check(pages, WORDS), len(pages))
 
 

@@ -21,6 +21,7 @@ import pytest
 from labkit import cleanroot, packages, releases, repository, roots
 from labkit.cluster import Cluster
 from labkit.machine import kernels
+from labkit.guides import page
 from labkit.paths import ROOT, bin_dir
 from labkit.topology import CLIENT, DIRECTOR, SERVER, Link, Node, Topology
 from labkit.waiting import wait_for
@@ -29,9 +30,8 @@ from release._containers import booted
 LAB = {"size": "long"}
 pytestmark = pytest.mark.timeout(1500)
 
-BLOCKS = re.findall(r"^```\w+ control(?::(\S+))?\n(.*?)^```$", (ROOT / "etc/doc/ansible.md").read_text(), re.M | re.S)
-FILES = {name: text for name, text in BLOCKS if name}
-SET_UP, DEPLOY = (text for name, text in BLOCKS if not name)
+FILES = page.files("ansible")
+SET_UP, DEPLOY = (step.text for step in page.steps(page.text_of("ansible")) if not step.path)
 AGAIN = SET_UP.splitlines()[-1]
 VIP = "192.0.2.10"
 NODES = {"d1": (DIRECTOR, 2), "d2": (DIRECTOR, 3), "s1": (SERVER, 11), "s2": (SERVER, 12), "control": (CLIENT, 200)}

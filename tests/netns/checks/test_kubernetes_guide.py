@@ -4,25 +4,23 @@ answers /readyz, and names its node. kubeadm does not run."""
 
 import socket
 import ssl
-from dataclasses import replace
-from functools import partial
 from pathlib import Path
 
 import pytest
 
-from labkit.health import assert_healthy
+from labkit.guides.networks import CLIENTS, lan
+from labkit.guides.page import text_of
+from labkit.guides.reader import Reader
 from labkit.loading import load
-from labkit.paths import ROOT
 from labkit.topology import DIRECTOR, Node, Topology
 from labkit.waiting import wait_for
 
 LAB = {"size": "full"}
 
-guides = load(ROOT / "tests/vm/docs/test_guides.py")
 make_certificates = load(Path(__file__).with_name("test_checks.py")).make_certificates
 
 VIP = "192.0.2.10"
-NODES = Topology(("lan",), tuple(Node(f"d{n}", DIRECTOR, (guides.lan(1 + n),)) for n in (1, 2, 3)) + guides.CLIENTS)
+NODES = Topology(("lan",), tuple(Node(f"d{n}", DIRECTOR, (lan(1 + n),)) for n in (1, 2, 3)) + CLIENTS)
 NGINX = """daemon off; master_process off; pid {dir}/nginx.pid; error_log stderr;
 events {{}}
 http {{
@@ -53,13 +51,12 @@ def ask(client, pki):
 
 def test_the_guide_works(make_cluster, tmp_path):
     cluster = make_cluster(NODES)
-    person, nodes = guides.Reader(cluster), cluster.with_role(DIRECTOR)
+    reader, nodes = Reader(cluster), cluster.with_role(DIRECTOR)
     make_certificates(tmp_path, ",IP:".join([VIP, *(node.address() for node in nodes)]))
     for node in nodes:
         start_api_server(node, tmp_path)
-    for block in guides.blocks(guides.GUIDES["kubernetes"]):
-        person.follow(replace(block, text=block.text.replace("/etc/kubernetes/pki/ca.crt", str(tmp_path / "ca.pem"))))
-    assert_healthy({node: (person.at(node, "/etc/lvsd/lvsd.toml"), partial(person.lvsctl, node.name)) for node in nodes})
+    reader.follow(text_of("kubernetes").replace("/etc/kubernetes/pki/ca.crt", str(tmp_path / "ca.pem")))
+    reader.assert_healthy()
 
     held = [ask(cluster["c1"], tmp_path) for _ in range(6)]
     assert {name for name, _ in held} == {"d1", "d2", "d3"}
@@ -69,6 +66,6 @@ def test_the_guide_works(make_cluster, tmp_path):
     assert {ask(cluster["c1"], tmp_path)[0] for _ in range(6)} == {"d1", "d3"}
 
     master = next(node for node in nodes if VIP in node.addresses())
-    person.type(master.name, "systemctl stop lvsd")
+    reader.type(master.name, "systemctl stop lvsd")
     wait_for(lambda: master.run(["curl", "-sf", "-m", "1", "--cacert", tmp_path / "ca.pem", f"https://{VIP}:8443/readyz"],
                                 check=False).stdout == "ok", 20, "another node serves the VIP")

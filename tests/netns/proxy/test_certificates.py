@@ -7,8 +7,6 @@ import signal
 import ssl
 import tempfile
 import time
-from dataclasses import replace
-from functools import partial
 from pathlib import Path
 
 import pytest
@@ -16,11 +14,10 @@ import pytest
 from _tls import Client, Pebble, self_signed
 from labkit import routers
 from labkit.director import Director, make_members
-from labkit.health import assert_healthy
-from labkit.loading import load
-from labkit.paths import ROOT
+from labkit.guides.networks import ONE_NETWORK
+from labkit.guides.page import text_of
+from labkit.guides.reader import Reader
 from labkit.routers import VIP, wait_master
-from labkit.topology import DIRECTOR
 from labkit.waiting import wait_for
 
 LAB = {"size": "full"}
@@ -130,29 +127,19 @@ def test_an_apply_needs_the_file_only_where_it_runs(cluster):
 # ---- ACME
 
 
-@pytest.mark.parametrize("guide, hosts", [("first-pair", 1), pytest.param("certificates", 2, marks=pytest.mark.long)])
+@pytest.mark.parametrize("guide, hosts", [("first-pair", 1), ("certificates", 2)])
 def test_the_guide_works(make_cluster, guide, hosts):
-    guides = load(ROOT / "tests/vm/docs/test_guides.py")
-    cluster = make_cluster(guides.TOPOLOGIES["dr"])
-    person, pebble = guides.Reader(cluster), Pebble(cluster["c1"], "192.0.2.10")
+    cluster = make_cluster(ONE_NETWORK)
+    reader, pebble = Reader(cluster), Pebble(cluster["c1"], "192.0.2.10")
     (root := cluster["c1"].directory / "root.pem").write_text(pebble.root())
-    for name in ("d1", "d2"):
-        person.write(name, "/etc/lvsd/lvsd.toml", "")
-    for name in ("s1", "s2"):
-        cluster[name].serve("web", "0.0.0.0:80")
-    for block in guides.blocks(guides.GUIDES[guide]):
-        if block.path:  # only the directors that get the file by hand get the CA's, too
-            for name in block.nodes:
-                person.write(name, "/etc/lvsd/ca.pem", pebble.ca_file.read_text())
-        keys = pebble.keys().replace(str(pebble.ca_file), "/etc/lvsd/ca.pem")
-        text = block.text.replace("[acme]\n", "[acme]\n" + keys).replace("curl ", f"curl --cacert {root} ")
-        person.follow(replace(block, text=text))
-    directors = cluster.with_role(DIRECTOR)
-    assert person.at(cluster["d2"], "/etc/lvsd/ca.pem").exists()
-    shown = [json.loads(person.lvsctl(node.name, "certificates", "--json").stdout) for node in directors]
+    reader.write("d1", "/etc/lvsd/ca.pem", pebble.ca_file.read_text())
+    keys = pebble.keys().replace(str(pebble.ca_file), "/etc/lvsd/ca.pem")
+    reader.follow(text_of(guide).replace("[acme]\n", "[acme]\n" + keys).replace("curl ", f"curl --cacert {root} "))
+    assert reader.at("d2", "/etc/lvsd/ca.pem").exists()
+    shown = [json.loads(reader.lvsctl(name, "certificates", "--json").stdout) for name in ("d1", "d2")]
     assert [each["expires_us"] for each in shown[0]] == [each["expires_us"] for each in shown[1]]
     assert (pebble.count("POST /order-plz"), pebble.process.output().count("accounts in memory")) == (hosts, 1)
-    assert_healthy({node: (person.at(node, "/etc/lvsd/lvsd.toml"), partial(person.lvsctl, node.name)) for node in directors})
+    reader.assert_healthy()
 
 
 def test_an_order_outlives_its_director_and_a_refused_host_blocks_no_other(cluster):

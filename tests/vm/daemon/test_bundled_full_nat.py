@@ -67,7 +67,7 @@ def test_sessions_outlive_a_director_and_its_return(make_cluster, serve):
 def test_doctor_names_the_rule_for_the_responses_and_the_fast_path_stays(make_cluster, serve):
     cluster = make_cluster(shared.site())
     serve(cluster["s1"])
-    rules = (ROOT / "etc/doc/nat.md").read_text().partition("/etc/lvsd/firewall.nft\n")[2].partition("```")[0]
+    rules = (ROOT / "etc/doc/nat.md").read_text().partition("/etc/lvsd/firewall.nft on d1 and d2\n")[2].partition("```")[0]
     cluster["d1"].run(["nft", rules])
     director = shared.master(cluster["d1"], shared.router() + shared.service("web", f"{VIP}:80", "10.0.0.11:7"))
 
@@ -90,7 +90,7 @@ def test_a_switchover_does_not_wait_for_sessions_that_only_the_master_has(make_c
                 '[virtual_service.marked]\nfwmark = 7\nforward = "fullnat"\nservers = ["192.0.2.13"]\n')
     first = shared.master(cluster["d1"], shared.router(priority=150) + services)
     Director(cluster["d2"], shared.router() + services).start()
-    wait_for(lambda: "standby, ready" in first.screen() and "by unicast" in first.log(), 20, "the directors have met")
+    wait_for(lambda: "backup, ready" in first.screen() and "by unicast" in first.log(), 20, "the directors have met")
     with shared.connect(cluster["c1"], VIP, 1) as session:
         wait_for(lambda: shared.source_of(session) and first.status()["services"][0]["active_connections"], 20, "lvsd counts it")
         done = lvsctl_of(first)[1]("switchover")

@@ -1,53 +1,38 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Runs the commands that the README gives a newcomer."""
+"""A pair with the README's five lines prints what the README shows."""
 
-import re
-import subprocess
+from dataclasses import replace
 
+import pytest
+
+from labkit.guides.networks import behind_a_router, inside
+from labkit.guides.page import steps
+from labkit.guides.reader import CONFIG, Reader, take
 from labkit.paths import ROOT
 from labkit.waiting import wait_for
 
-LAB = {"kernels": ["6.1"]}
+LAB = {"kernels": ["6.1"], "ipvs": "bundled"}
 
-README = (ROOT / "README.md").read_text()
-
-
-def blocks(language):
-    return re.findall(rf"```{language}\n(.*?)```", README, re.DOTALL)
+VIP = "192.0.2.10"
 
 
-def test_the_five_lines_are_the_file_and_valid():
-    (shown,) = blocks("toml")
-    assert shown == (ROOT / "etc/doc/first.toml").read_text()
-    assert len(shown.splitlines()) == 5
-    subprocess.run(["lvsd", "--check", "--config", ROOT / "etc/doc/first.toml"], check=True)
+@pytest.mark.timeout(400)
+def test_a_pair_prints_what_the_readme_shows(make_cluster):
+    cluster = make_cluster(behind_a_router(inside))
+    reader = Reader(cluster)
+    file, status, plan = (step for step in steps((ROOT / "README.md").read_text()) if step.node == "d1")
+    reader.write("d1", CONFIG, file.text)
+    reader.type("d1", "systemctl enable --now lvsd; lvsctl cluster init")
+    wait_for(lambda: VIP in cluster["d1"].addresses(), 60, "d1 is master", interval=0.5)
+    reader.type("d2", "systemctl enable --now lvsd; lvsctl cluster join 192.0.2.2")
+    take(replace(status, waits=True), lambda: reader.type("d1", status.text))
+    table = reader.type("d1", "ipvsadm -Ln").stdout
+    assert f"{VIP}:80" in table and "10.0.0.11:80" in table
 
-
-def test_every_file_it_points_to_exists():
-    for file, heading in re.findall(r"\]\(([^)#]+)#?([^)]*)\)", README):
-        assert (ROOT / file).exists(), file
-        assert not heading or re.search(f"(?im)^#+ {heading.replace('-', '[- ]')}$", (ROOT / file).read_text()), heading
-
-
-def test_the_commands_of_the_lab_exist():
-    told = set(re.findall(r"tests/lab (\w+)", README))
-    helped = subprocess.run([ROOT / "tests/lab", "--help"], stdout=subprocess.PIPE, text=True, check=True).stdout
-    assert told and all(re.search(rf"^ +{command} ", helped, re.MULTILINE) for command in told)
-
-
-def test_the_five_minutes(tmp_path):
-    (tour,) = [block for block in blocks("sh") if "lvsctl status" in block]
-    status, table = "lvsctl status", "ipvsadm -Ln"
-    until = f"for i in $(seq 600); do {status} 2>/dev/null | grep -q ' master ' && break; read -t 0.1 <> <(:) || :; done\n"
-    assert status in tour and table in tour
-    told = tmp_path / "told"  # a file: the daemon in the background would keep a pipe open
-    with open(told, "w") as output:
-        done = subprocess.run(["bash", "-e"], input=tour.replace(status, until + status, 1), cwd=ROOT, stdout=output,
-                              stderr=subprocess.STDOUT, text=True, timeout=100, check=False)
-    subprocess.run(["pkill", "-x", "lvsd"], check=False)
-    out = told.read_text()
-    assert done.returncode == 0, out
-    assert re.search(r"^web +IPv4 +master ", out, re.MULTILINE), out
-    assert "192.0.2.10:80" in out and "10.0.0.11:80" in out
-    wait_for(lambda: "192.0.2.10" not in subprocess.run(["ip", "addr"], stdout=subprocess.PIPE, text=True, check=True).stdout,
-             20, "the end of lvsd")
+    cluster["s2"].run(["ip", "address", "add", "10.0.0.13/24", "dev", "eth0"])
+    reader.write("d1", CONFIG, file.text.replace("10.0.0.12", "10.0.0.13"))
+    take(plan, lambda: reader.type("d1", plan.text, check=False))
+    reader.type("d1", "lvsctl apply")
+    assert reader.type("c1", f"curl -sS http://{VIP}/healthz").stdout == "ok\n"
+    reader.type("d1", "systemctl stop lvsd")
+    assert VIP not in cluster["d1"].addresses()
