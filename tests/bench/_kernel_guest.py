@@ -23,8 +23,9 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in (".", "kmod/vm")]
+sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in (".", "bench", "kmod/vm")]
 import firewalls  # noqa: E402 (the path comes first)
+from _kernel_whole import PACKETS, Connections, busy  # noqa: E402
 from siege import besiege  # noqa: E402
 
 from labkit import ipvs_modules  # noqa: E402
@@ -38,6 +39,7 @@ SCHEDULERS = "rr wrr lc wlc sed nq lblc lblcr dh sh mh fo ovf twos".split()
 METHODS = {"NAT": 0, "DR": 3, "TUN": 2}
 OPTION = {"NAT": "-m", "DR": "-g", "TUN": "-i"}
 FLOWS = 64
+TUNING = "conn_tab_bits=20"  # Debian gives the kernel's module only 4,096 buckets
 
 
 LIBC = ctypes.CDLL(None, use_errno=True)
@@ -203,13 +205,13 @@ END
         time.sleep(0.1)         # the fast path asks for its hooks with the first packets
         return self.slope(lambda count: self.udp(count, target, source, flows, **more), 1600 // self.scale)
 
-    def fresh(self, packets: int, target: str = VIP) -> float:
+    def fresh(self, packets: int, target: str = VIP, out: bool = True) -> float:
         """New connections, every run with ports that were not used before."""
         self.port = 10000
 
         def run(count: int) -> float:
             self.port += count
-            return self.pktgen(count, target, count, first_port=self.port - count)
+            return self.pktgen(count, target, count, first_port=self.port - count, out=out)
 
         return self.slope(run, packets // self.scale)
 
@@ -217,7 +219,31 @@ END
         """Established TCP flows; setting up is not part of what is counted."""
         return sorted(self.tcp(3200 // self.scale, target, out) for _ in range(3))[1]
 
+    @contextlib.contextmanager
+    def generator_alone(self):
+        """A tap device that is down frees each packet just before it would enter the stack."""
+        self.sh("ip link set tap0 down", inside=True)
+        yield
+        self.sh("ip link set tap0 up", inside=True)
+
     # The measurements
+
+    def whole(self) -> None:
+        for method in ("NAT", "DR"):
+            with self.director(many=False):
+                connections = Connections(self, VIP, method == "NAT", "tap0", "dummy0", "10.1.0.2")
+                for name, packets in PACKETS.items():
+                    spent = connections.cost(packets)
+                    with self.generator_alone():
+                        self.result(f"whole {name}, {method}", spent - connections.cost(packets, out=False))
+
+    def whole_machine(self) -> None:
+        name = "TCP, 10 packets"
+        with self.with_cards(napi_tx=1):
+            connections = Connections(self, VIP, True, "eth0", "eth2", SERVER)
+            spent = connections.cost(PACKETS[name])
+            self.xdp("eth1", "drop")
+            self.result(f"whole {name}, NAT/virtio", spent - connections.cost(PACKETS[name], out=False))
 
     def baseline(self) -> None:
         with self.director(many=False):
@@ -225,6 +251,9 @@ END
                 self.sh(f"tc qdisc add dev {device} clsact; tc filter add dev {device} ingress matchall action drop", inside=True)
             self.plain("drop", False)
             self.result("drop/syn4", self.openings(1, 10_000 // self.scale))
+            self.result("drop/pktgen", self.fresh(1000, out=False))
+            with self.generator_alone():
+                self.result("generator/udp4", self.steady(SERVER, out=False))
             self.sh("tc qdisc del dev in0 clsact; tc qdisc del dev tap0 clsact", inside=True)
             self.plain("forward", True)
             self.flowtable("tap0, dummy0")
@@ -252,11 +281,15 @@ END
         next packet (napi_tx=0), which is nearer to a card that coalesces interrupts.
         """
         for self.cards, napi_tx in (("virtio", 1), ("virtio, no tx irq", 0)):
-            self.sh(f"modprobe virtio_net napi_tx={napi_tx}")
-            self.with_cards()
+            with self.with_cards(napi_tx):
+                self.packets_through_cards()
 
-    def with_cards(self) -> None:
-        xdp = f"xdpdrv object {Path(self.load).with_name('xdp.o')} program"
+    def xdp(self, device: str, program: str) -> None:
+        self.sh(f"ip -force link set {device} xdpdrv object {Path(self.load).with_name('xdp.o')} program {program}", inside=True)
+
+    @contextlib.contextmanager
+    def with_cards(self, napi_tx: int):
+        self.sh(f"modprobe virtio_net napi_tx={napi_tx}")
         with self.director(many=False):
             self.sh(f"ip link set eth0 up; ip link set eth1 netns {DIRECTOR}; ip link set eth2 netns {DIRECTOR}")
             self.sh(f"""
@@ -270,23 +303,27 @@ END
                 ip neigh add {SERVER} lladdr 02:00:00:00:00:03 dev eth2 nud permanent
                 sleep 2
                 """, inside=True)
-            self.through_cards("forward", SERVER)
-            self.sh(f"ipvsadm -A -u {VIP}:80 -s rr; ipvsadm -a -u {VIP}:80 -r {SERVER}:80 -m", inside=True)
-            self.through_cards("other traffic, fast path off", SERVER)  # no flow has asked for it yet
-            self.through_cards("established NAT", VIP)
-            self.through_cards("other traffic, fast path on", SERVER)
-            self.sh("ipvsadm -C", inside=True)
-            self.sh("tc qdisc add dev eth1 clsact; tc filter add dev eth1 ingress matchall action mirred egress redirect dev eth2",
-                    inside=True)
-            self.through_cards("forward by a bare redirect of tc", SERVER)  # no lookup, and no byte is changed
-            self.sh("tc qdisc del dev eth1 clsact", inside=True)
-            self.flowtable("eth1, eth2")
-            self.through_cards("forward by nftables' flowtable", SERVER)
-            self.sh(f"ip link set eth2 {xdp} drop; ip link set eth1 {xdp} drop", inside=True)  # a card without a program takes no redirect
-            self.through_cards("drop", VIP, out=False)
-            self.sh(f"ip -force link set eth1 {xdp} nat", inside=True)
-            self.through_cards("established NAT by native XDP", VIP)
+            yield
             self.sh("rmmod virtio_net")
+
+    def packets_through_cards(self) -> None:
+        self.through_cards("forward", SERVER)
+        self.sh(f"ipvsadm -A -u {VIP}:80 -s rr; ipvsadm -a -u {VIP}:80 -r {SERVER}:80 -m", inside=True)
+        self.through_cards("other traffic, fast path off", SERVER)  # no flow has asked for it yet
+        self.through_cards("established NAT", VIP)
+        self.through_cards("other traffic, fast path on", SERVER)
+        self.sh("ipvsadm -C", inside=True)
+        self.sh("tc qdisc add dev eth1 clsact; tc filter add dev eth1 ingress matchall action mirred egress redirect dev eth2",
+                inside=True)
+        self.through_cards("forward by a bare redirect of tc", SERVER)  # no lookup, and no byte is changed
+        self.sh("tc qdisc del dev eth1 clsact", inside=True)
+        self.flowtable("eth1, eth2")
+        self.through_cards("forward by nftables' flowtable", SERVER)
+        self.xdp("eth2", "drop")  # a card without a program takes no redirect
+        self.xdp("eth1", "drop")
+        self.through_cards("drop", VIP, out=False)
+        self.xdp("eth1", "nat")
+        self.through_cards("established NAT by native XDP", VIP)
 
     def plain(self, name: str, out: bool) -> None:
         for family, target, source in (("4", SERVER, CLIENT), ("6", SERVER6, CLIENT6)):
@@ -537,16 +574,8 @@ def cost_of_reading(path: str) -> float:
     return sorted(costs)[10]
 
 
-def busy() -> int:
-    """Nanoseconds this machine has worked, however long it has slept."""
-    fields = Path("/proc/stat").read_text().splitlines()[0].split()[1:]
-    idle, waiting = 3, 4
-    worked = sum(int(field) for index, field in enumerate(fields[:8]) if index not in (idle, waiting))
-    return worked * 1_000_000_000 // os.sysconf("SC_CLK_TCK")
-
-
-def load_module(which: str) -> None:
-    """`stock` is the kernel's own file whatever modprobe would prefer."""
+def load_module(which: str, *tuning: str) -> None:
+    """`stock` is the kernel's own file whatever modprobe would prefer. It gets the parameters `tuning`."""
     subprocess.run(["modprobe", "-a", "nf_conntrack", "nf_defrag_ipv6", "libcrc32c", "ip_tunnel", "udp_tunnel", "ip6_udp_tunnel"],
                    check=False)
     if which == "ours":
@@ -555,7 +584,7 @@ def load_module(which: str) -> None:
     folder = Path(f"/lib/modules/{os.uname().release}/kernel/net/netfilter/ipvs")
     for name in ("ip_vs", *(f"ip_vs_{scheduler}" for scheduler in SCHEDULERS)):
         for file in folder.glob(f"{name}.ko*"):
-            subprocess.run(["insmod", file], check=True)
+            subprocess.run(["insmod", file, *(tuning if name == "ip_vs" else ())], check=True)
 
 
 def unload_modules() -> None:
@@ -576,7 +605,7 @@ def main() -> int:
     Path("/sys/kernel/rcu_expedited").write_text("1\n")
     Path("/proc/sys/kernel/printk").write_text("1\n")
     parts = {"baseline": Bench.baseline, "established": Bench.established, "bystanders": Bench.bystanders, "retry": Bench.retry,
-             "clients": Bench.clients, "firewall": Bench.firewall,
+             "clients": Bench.clients, "firewall": Bench.firewall, "whole": Bench.whole, "whole-machine": Bench.whole_machine,
              "machine": Bench.machine, "flood": Bench.flood, "siege": Bench.siege, "schedulers": Bench.schedulers,
              "netlink": lambda bench: bench.netlink(10_000 // options.scale), "totals": Bench.totals,
              "services": lambda bench: bench.services(options.services),
@@ -585,10 +614,10 @@ def main() -> int:
         parser.error(f"no such part: {' '.join(sorted(unknown))}")
     for module in options.modules:
         unload_modules()
-        load_module(module)
+        load_module(module, TUNING)
         bench = Bench(options.load, module, options.scale, options.scheduler or SCHEDULERS)
         for name, part in parts.items():
-            if not options.only or name in options.only:
+            if not options.only or name in ("baseline", *options.only):
                 begun = time.monotonic()
                 part(bench)
                 print(f"{module} {name}: {time.monotonic() - begun:.1f} G instructions", file=sys.stderr, flush=True)

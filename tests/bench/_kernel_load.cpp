@@ -5,16 +5,10 @@
 // machine that counts them), for the part that is measured. Built for every run: g++ -std=c++23 -O2 -static.
 
 #include <arpa/inet.h>
-#include <fcntl.h>
 #include <linux/genetlink.h>
-#include <linux/if_packet.h>
-#include <linux/if_tun.h>
 #include <linux/netlink.h>
-#include <net/ethernet.h>
-#include <net/if.h>
 #include <poll.h>
 #include <sched.h>
-#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/time.h>
@@ -30,16 +24,17 @@
 #include <cstring>
 #include <ctime>
 #include <random>
+#include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
+
+#include "_kernel_frames.hpp"
 
 namespace {
 
-[[noreturn]] void die(const char* what) {
-    std::fprintf(stderr, "kernel load: %s: %s\n", what, std::strerror(errno));
-    std::exit(1);
-}
+using namespace frames;
 
 std::uint64_t now() {
     timespec time{};
@@ -281,118 +276,6 @@ std::uint64_t dump_all(Family& family, std::uint32_t count, unsigned long& messa
     return now() - begin;
 }
 
-// TCP segments
-
-std::uint16_t checksum(const std::uint8_t* data, std::size_t size, std::uint32_t sum) {
-    for (std::size_t at = 0; at + 1 < size; at += 2) {
-        sum += static_cast<std::uint32_t>(data[at] << 8 | data[at + 1]);
-    }
-    while (sum >> 16 != 0) {
-        sum = (sum & 0xFFFF) + (sum >> 16);
-    }
-    return static_cast<std::uint16_t>(~sum);
-}
-
-struct Segment {
-    std::array<std::uint8_t, 128> bytes{};
-    std::size_t size = 0;
-};
-
-void store16(std::uint8_t* at, std::uint32_t value) {
-    at[0] = static_cast<std::uint8_t>(value >> 8);
-    at[1] = static_cast<std::uint8_t>(value);
-}
-
-constexpr std::uint8_t syn = 2;
-constexpr std::uint8_t ack = 16;
-
-// An Ethernet frame of 60 bytes or a little more, from SOURCE:port to TARGET:to: a TCP segment without data, or with
-// `datagram` for `flags` a UDP datagram of 18 bytes.
-constexpr std::uint8_t datagram = 0;
-
-Segment segment(const std::string& mac, const char* source, const char* target, std::uint16_t port, std::uint8_t flags,
-                std::uint16_t to = 80) {
-    const std::uint8_t protocol = flags == datagram ? IPPROTO_UDP : IPPROTO_TCP;
-    const std::uint16_t size = flags == datagram ? 26 : 20;
-    Segment out;
-    bool six = std::strchr(source, ':') != nullptr;
-    std::uint8_t* frame = out.bytes.data();
-    unsigned int octets[6];
-    std::sscanf(mac.c_str(), "%x:%x:%x:%x:%x:%x", octets, octets + 1, octets + 2, octets + 3, octets + 4, octets + 5);
-    for (int index = 0; index < 6; ++index) {
-        frame[index] = static_cast<std::uint8_t>(octets[index]);
-        frame[6 + index] = static_cast<std::uint8_t>(2 + index);
-    }
-    store16(frame + 12, six ? ETHERTYPE_IPV6 : ETHERTYPE_IP);
-    std::uint8_t* ip = frame + 14;
-    std::uint8_t* addresses = ip + (six ? 8 : 12);
-    std::size_t address_size = six ? 16 : 4;
-    inet_pton(six ? AF_INET6 : AF_INET, source, addresses);
-    inet_pton(six ? AF_INET6 : AF_INET, target, addresses + address_size);
-    if (six) {
-        ip[0] = 0x60;
-        store16(ip + 4, size);
-        ip[6] = protocol;
-        ip[7] = 64;
-    } else {
-        ip[0] = 0x45;
-        store16(ip + 2, static_cast<std::uint16_t>(20 + size));
-        ip[6] = 0x40;
-        ip[8] = 64;
-        ip[9] = protocol;
-        store16(ip + 10, checksum(ip, 20, 0));
-    }
-    std::uint8_t* head = ip + (six ? 40 : 20);
-    store16(head, port);
-    store16(head + 2, to);
-    if (protocol == IPPROTO_UDP) {
-        store16(head + 4, size);
-    } else {
-        head[12] = 0x50;
-        head[13] = flags;
-        store16(head + 14, 8192);
-    }
-    std::uint32_t pseudo = std::uint32_t{protocol} + size;
-    for (std::size_t at = 0; at < 2 * address_size; at += 2) {
-        pseudo += static_cast<std::uint32_t>(addresses[at] << 8 | addresses[at + 1]);
-    }
-    store16(head + (protocol == IPPROTO_UDP ? 6 : 16), checksum(head, size, pseudo));
-    out.size = static_cast<std::size_t>(head + size - frame);
-    return out;
-}
-
-int packet_socket(const char* device) {
-    int descriptor = socket(AF_PACKET, SOCK_RAW, 0);
-    int one = 1;
-    setsockopt(descriptor, SOL_PACKET, PACKET_QDISC_BYPASS, &one, sizeof one);
-    sockaddr_ll to{};
-    to.sll_family = AF_PACKET;
-    to.sll_ifindex = static_cast<int>(if_nametoindex(device));
-    if (bind(descriptor, reinterpret_cast<sockaddr*>(&to), sizeof to) != 0) {
-        die("bind a packet socket");
-    }
-    return descriptor;
-}
-
-// The other end of a tap device. Its packets have the room in front that those of a network card have, and nobody else
-// holds them.
-int tap(const char* device) {
-    int descriptor = open("/dev/net/tun", O_RDWR);
-    ifreq request{};
-    std::strncpy(request.ifr_name, device, sizeof request.ifr_name - 1);
-    request.ifr_flags = IFF_TAP | IFF_NO_PI;
-    if (descriptor < 0 || ioctl(descriptor, TUNSETIFF, &request) != 0) {
-        die("open the tap device");
-    }
-    return descriptor;
-}
-
-void send_segment(int descriptor, const Segment& next) {
-    if (write(descriptor, next.bytes.data(), next.size) < 0) {
-        die("send a segment");
-    }
-}
-
 // tcp DEVICE MAC SOURCE TARGET FLOWS PACKETS: establishes the flows (SYN, ACK), then sends ACKs and measures those.
 std::uint64_t blast(const char* device, const char* mac, const char* source, const char* target, unsigned flows,
                     unsigned packets) {
@@ -442,8 +325,14 @@ std::uint64_t datagrams(const char* device, const char* mac, const char* source,
     return now() - begin - waited;
 }
 
-// paced DEVICE MAC SOURCE TARGET FLOWS PACKETS: datagrams through a network card, one at a time. After each one the program
-// runs a fixed number of instructions. The interrupts come meanwhile, and the machine never sleeps.
+// Runs a fixed number of instructions. The interrupts of a network card come meanwhile, and the machine never sleeps.
+void await_interrupts() {
+    for (unsigned turn = 0; turn < 15'000; ++turn) {
+        asm volatile("");
+    }
+}
+
+// paced DEVICE MAC SOURCE TARGET FLOWS PACKETS: datagrams through a network card, one at a time.
 std::uint64_t paced(const char* device, const char* mac, const char* source, const char* target, unsigned flows,
                     unsigned packets) {
     int descriptor = packet_socket(device);
@@ -451,9 +340,7 @@ std::uint64_t paced(const char* device, const char* mac, const char* source, con
     for (unsigned number = 0; number < packets; ++number) {
         send_segment(descriptor,
                      segment(mac, source, target, static_cast<std::uint16_t>(1024 + number % flows), datagram, 80));
-        for (unsigned turn = 0; turn < 15'000; ++turn) {
-            asm volatile("");
-        }
+        await_interrupts();
     }
     return now() - begin;
 }
@@ -484,6 +371,67 @@ std::uint64_t openings(const char* device, const char* mac, const char* source, 
         }
     }
     return now() - begin;
+}
+
+// A packet of a connection.
+struct Step {
+    bool is_reply = false;
+    std::uint8_t flags = 0;
+    Stream stream;
+};
+
+// Each word is a packet: > from the client or < from the server, and then syn, ack, data, fin or udp.
+std::vector<Step> parse_steps(std::span<char*> words) {
+    std::vector<Step> steps;
+    std::array<std::uint32_t, 2> next{1000, 5000};
+    for (std::string_view word : words) {
+        const bool is_reply = word.starts_with('<');
+        const int control = word.ends_with("syn") ? syn : word.ends_with("fin") ? fin : 0;
+        const int flags = word.ends_with("udp") ? datagram : control | (steps.empty() ? 0 : ack);
+        const std::uint16_t data = word.ends_with("data") ? 32 : 0;
+        steps.push_back({is_reply, static_cast<std::uint8_t>(flags), {next[is_reply], next[!is_reply], data}});
+        next[is_reply] += control != 0 ? 1U : data;
+    }
+    return steps;
+}
+
+// whole DEVICE MAC SOURCE TARGET SERVER COUNT PACKET...: whole connections, each from an address of its own. 250 run side by
+// side, with a pause whenever the client's turn begins. The ten servers from SERVER on must get them in turn. With "-" for
+// SERVER the replies bypass the director. The result is the number of packets.
+std::uint64_t whole(const char* device, const char* mac, const char* source, const char* target, const char* server,
+                    unsigned count, const std::vector<Step>& steps) {
+    constexpr unsigned at_once = 250;
+    constexpr unsigned servers = 10;
+    constexpr unsigned round_trip = 20'000;  // microseconds
+    struct Ends {
+        std::string client, server;
+        std::uint16_t port;
+    };
+    const bool is_card = !std::string_view(device).starts_with("tap");
+    const int descriptor = is_card ? packet_socket(device) : tap(device);
+    std::minstd_rand random;
+    std::uint64_t sent = 0;
+    for (unsigned first = 0; first < count; first += at_once) {
+        std::vector<Ends> open;
+        for (unsigned number = first; number < std::min(count, first + at_once); ++number) {
+            open.push_back({behind(source, number), behind(server, number % servers),
+                            static_cast<std::uint16_t>(1024 + random() % 60'000)});
+        }
+        bool was_reply = true;
+        for (const auto& [is_reply, flags, stream] : steps) {
+            if (std::exchange(was_reply, is_reply) && !is_reply) usleep(round_trip);
+            if (is_reply && *server == '-') continue;
+            for (const Ends& ends : open) {
+                const char* client = ends.client.c_str();
+                send_segment(descriptor, is_reply
+                                             ? segment(mac, ends.server.c_str(), client, 80, flags, ends.port, stream)
+                                             : segment(mac, client, target, ends.port, flags, 80, stream));
+                if (is_card) await_interrupts();
+            }
+            sent += open.size();
+        }
+    }
+    return sent;
 }
 
 // flood DEVICE MAC SOURCE TARGET RATE: so many SYNs a second, each from an address of its own, until standard input
@@ -549,6 +497,9 @@ int main(int count, char** words) {
         result = flood(words[2], words[3], words[4], words[5], number(words[6]));
     } else if (what == "paced" && count == 8) {
         result = paced(words[2], words[3], words[4], words[5], number(words[6]), number(words[7]));
+    } else if (what == "whole" && count > 8) {
+        result = whole(words[2], words[3], words[4], words[5], words[6], number(words[7]),
+                       parse_steps({words + 8, words + count}));
     } else if (what == "late" && count == 3) {
         result = lateness(number(words[2]));
     } else if (Family family; what == "services" && count == 4) {

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The workloads in which `tests/lab bench layer7` compares lvsd-proxy with all its peers.
 
-In the machine that counts instructions this file is the program: its argument is the JSON of the arguments of measure().
+This file is a program, because OpenSSL reads _layer7_openssl.cnf only at the start. Its argument is the JSON of the arguments of measure().
 """
 
 import base64
@@ -27,7 +27,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 
-from labkit.bench.performance import PROXIES
+from labkit.bench.performance import PROXIES, VISIT, worst_pair
 from labkit.cluster import Cluster
 from labkit.priority import on_processor
 from labkit.say import LabError, say
@@ -36,7 +36,8 @@ from labkit.waiting import leaps_of_at_most, wait_for
 from _layer7_peers import FAR, HOST, KINDS, PORTS, SERVER, nginx_config
 
 SCALE = int(os.environ.get("LVSD_BENCH_SCALE", "1"))
-FILES = {"1k": 1 << 10, "256k": 1 << 18, "10m": 10 << 20}
+PAGE = (32, 8, 64, 16, 1, 1, 2, 2, 4, 4)  # the KB of the responses in a visit
+FILES = {f"{size}k": size << 10 for size in (*PAGE, 256)} | {"10m": 10 << 20}
 ONE_WAY = 0.015  # seconds, for a client that is far away
 TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 0x1, 0x1000
 
@@ -85,12 +86,13 @@ class Sink(socketserver.StreamRequestHandler):
 
 
 def start_servers(node, stack: ExitStack, is_counted: bool) -> None:
-    folder = node.directory
+    folder, pem = node.directory, node.directory.parent / f"certificates/{HOST}.pem"
     (folder / "grpc").mkdir()
     for name, size in FILES.items():
         (folder / name).write_bytes(os.urandom(size if name == "1k" or not is_counted else 0))
     (folder / "nginx.conf").write_text(nginx_config(folder, f"""open_file_cache max=10;
-        server {{ listen 80 backlog=4096; root {folder}; add_header Cache-Control "private, max-age=60"; add_header Vary Accept-Encoding; }}"""))
+        ssl_protocols TLSv1.3; ssl_certificate {pem}; ssl_certificate_key {pem};
+        server {{ listen 80 backlog=4096; listen 443 ssl; root {folder}; add_header Cache-Control "private, max-age=60"; add_header Vary Accept-Encoding; }}"""))
     node.start("nginx", ["nginx", "-e", "stderr", "-c", folder / "nginx.conf"])
     if not is_counted:
         (folder / "grpc/call.grpc").write_bytes(struct.pack(">BI100x", 0, 100))
@@ -107,7 +109,7 @@ def start_servers(node, stack: ExitStack, is_counted: bool) -> None:
 @contextmanager
 def all_proxies(prefixes: dict, is_counted: bool):
     """Yields the proxies by their column. No bridge lies between them and their clients: it would count as their work."""
-    names = {column: column.replace("/", "-") for column in PROXIES}
+    names = {column: column.replace("/", "-") for column in PROXIES if column.partition("/")[2] in prefixes}
     nodes = (Node("clients", CLIENT, (), loopback=(f"{SERVER}/32",)), *(Node(name, DIRECTOR, (), loopback=(f"{FAR}/32",)) for name in names.values()))
     with Cluster(Topology((), nodes)) as cluster, ExitStack() as stack:
         clients, proxies = cluster["clients"], {}
@@ -116,7 +118,7 @@ def all_proxies(prefixes: dict, is_counted: bool):
             clients.run(["sh", "-ec", f"ip link add to{number} up type veth peer name eth0 netns {node.namespace}; ip addr add {near}/24 dev to{number}"])
             node.run(["sh", "-ec", f"ip addr add {address}/24 dev eth0; ip link set eth0 up; ip route add default via {near}"])
             kind, _, release = column.partition("/")
-            proxies[column] = KINDS[kind](node, clients, address, prefixes.get(release, []))
+            proxies[column] = KINDS[kind](node, clients, address, prefixes[release])
         (cluster.directory / "certificates").mkdir()
         write_certificate(cluster.directory / "certificates", HOST)
         start_servers(clients, stack, is_counted)
@@ -124,11 +126,11 @@ def all_proxies(prefixes: dict, is_counted: bool):
 
 
 def h2load(proxy, url: str, count: int, *options: str, fields=BROWSER, address: str = "", may_fail: bool = False) -> str:
-    """`url` has no host."""
-    scheme, _, path = url.partition(":")
+    """`url` has no host. It may have several paths, which each client asks for in turn."""
+    scheme, _, paths = url.partition(":")
     shown = proxy.clients.run(["h2load", f"-n{count}", "--connection-inactivity-timeout=60", "--tls13-ciphers=TLS_AES_128_GCM_SHA256",
-                               f"--connect-to={address or proxy.address}:{443 if scheme == 'https' else 80}", *options,
-                               *(f"-H{name}: {value}" for name, value in fields.items()), f"{scheme}://{HOST}{path}"],
+                               f"--connect-to={address or proxy.address}:{443 if scheme == 'https' else 80}", "--groups=X25519", *options,
+                               *(f"-H{name}: {value}" for name, value in fields.items()), *(f"{scheme}://{HOST}{path}" for path in paths.split())],
                               cwd=proxy.clients.directory, timeout=600).stdout
     if not may_fail and not (f" {count} succeeded" in shown and f" {count} 2xx" in shown):
         raise LabError(f"requests through {proxy.node.name} have failed:\n{shown}\n{proxy.process.output()[-2000:]}")
@@ -150,18 +152,21 @@ def cost(url: str, count: int, *options: str, clients: int = 1, streams: int = 1
     return of
 
 
-def handshakes(proxy) -> tuple[float]:
-    """The microseconds of a full handshake of TLS 1.3 with one request."""
-    before, rounds, clients = proxy.nanoseconds(), scaled(10), 50
-    for _ in range(rounds):
-        h2load(proxy, "https:/1k", clients, f"-c{clients}", "--h1")
-    return ((proxy.nanoseconds() - before) / (rounds * clients) / 1e3,)
+def connection(sizes: tuple[int, ...], *options: str):
+    """The microseconds of a connection: a full handshake of TLS 1.3, a response of each size, and the close."""
+    def of(proxy) -> tuple[float]:
+        before, clients = proxy.nanoseconds(), 25
+        h2load(proxy, "https:" + " ".join(f"/{size}k" for size in sizes), clients * len(sizes), f"-c{clients}", *options)
+        wait_for(proxy.is_idle, 60, f"{proxy.node.name} has closed the connections")
+        return ((proxy.nanoseconds() - before) / clients / 1e3,)
+
+    return of
 
 
 def busiest_worker(proxy) -> tuple[float]:
     """The microseconds that a request costs the busiest thread, on average. That thread limits the rate."""
-    before, requests = proxy.nanoseconds_by_thread(), scaled(16000, 128)
-    h2load(proxy, "https:/1k", requests, "-c128", "--h1")
+    before, requests = proxy.nanoseconds_by_thread(), scaled(4000, 64)
+    h2load(proxy, "https:/1k", requests, "-c64", "--h1")
     return (max(spent - before.get(task, 0) for task, spent in proxy.nanoseconds_by_thread().items()) / requests / 1e3,)
 
 
@@ -296,16 +301,24 @@ def counted(name: str, target: str, *arguments, profile: str = "requests", **mor
     return Load({name: ("instructions", target)}, cost(*arguments, unit=1, **more), profile, rounds=1, is_counted=True)
 
 
+def timed(name: str, *arguments, **more) -> Load:
+    return Load({name: ("CPU us", "1.0")}, cost(*arguments, **more), rounds=11)
+
+
 LOADS = [
+    Load({VISIT: ("CPU us", "1.0")}, connection(PAGE, "-m6"), "visit", rounds=41),
+    Load({"whole: a TLS connection with one request": ("CPU us", "1.0")}, connection((1,), "--h1"), rounds=21),
     counted("browser: HTTP/1.1", "0.60", "http:/1k", 1000, "--h1", clients=8),
-    counted("browser: HTTP/1.1 with TLS", "0.65", "https:/1k", 1000, "--h1", clients=8),
-    counted("browser: HTTP/2, 1 stream", "0.80", "https:/1k", 1000, clients=8),
-    counted("browser: HTTP/2, 100 streams", "0.85", "https:/1k", 1000, streams=100),
+    counted("small: HTTP/1.1", "0.70", "http:/1k", 1000, "--h1", clients=8, fields={}),
     counted("browser: HTTP/1.1 through rules", "0.70", "http:/api/1k", 1000, "--h1", clients=8, profile="rules"),
-    Load({"one core: HTTP/1.1": ("CPU us", "1.0")}, cost("http:/1k", 8000, "--h1", clients=32)),
-    Load({"one core: HTTP/1.1 with TLS": ("CPU us", "1.0")}, cost("https:/1k", 8000, "--h1", clients=32)),
-    Load({"one core: a new TLS connection each": ("CPU us", "1.0")}, handshakes),
-    Load({"workers: one": ("CPU us", "1.0")}, busiest_worker),
+    counted("small: TLS passed through", "1.0", "https:/1k", 1000, "--h1", clients=8, fields={}, profile="passed"),
+    timed("browser: HTTP/1.1, timed", "http:/1k", 1000, "--h1", clients=8),
+    timed("browser: HTTP/1.1 with TLS", "https:/1k", 1000, "--h1", clients=8),
+    timed("browser: HTTP/2, 1 stream", "https:/1k", 1000, clients=8),
+    timed("browser: HTTP/2, 100 streams", "https:/1k", 1000, streams=100),
+    timed("small: HTTP/1.1 with TLS", "https:/1k", 1000, "--h1", clients=8, fields={}),
+    timed("small: HTTP/2", "https:/1k", 1000, clients=8, fields={}),
+    Load({"workers: one": ("CPU us", "1.0")}, busiest_worker, "one"),
     Load({"workers: two, the busier one": ("CPU us", "1.0")}, busiest_worker, "two"),
     Load({"gRPC: 100 calls at once": ("CPU us", "0.9")}, cost("https:/grpc/call.grpc", 3000, "-dgrpc/call.grpc", streams=100, fields=GRPC)),
     Load({"gRPC: server connections": ("connections", "2 connections")}, grpc_connections, rounds=1, is_fresh=True),
@@ -325,11 +338,12 @@ def chosen(only: str, is_counted: bool) -> list[Load]:
 
 
 def row(name: str, unit: str, values: dict, target: str) -> dict:
-    """The ratio is that of lvsd to the best peer."""
-    best = min(value for column, value in values.items() if column != "lvsd")
-    cells = {column: round(value, 1 if abs(value) < 100 else None) for column, value in values.items()}
+    if min(values.values()) < 0:
+        raise LabError(f"{name}: a cost is negative, so the machine was too unsteady: {values}")
+    ours, best = worst_pair(values)
+    cells = {column: round(value, 1 if value < 100 else None) for column, value in values.items()}
     return {"workload": name, "unit": unit, **{column: cells.get(column, "-") for column in PROXIES},
-            "ratio": round(values["lvsd"] / best, 3) if best > 0 else "-", "at most": target}
+            "ratio": round(ours / best, 3) if best > 0 else "-", "at most": target}
 
 
 def rows_of(load: Load, proxies: dict) -> list[dict]:
@@ -352,9 +366,10 @@ def measure(prefixes: dict, only: str, is_counted: bool) -> list[dict]:
     rows, loads = [], chosen(only, is_counted)
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with ExitStack() as stack:
+        if is_counted:
+            stack.enter_context(leaps_of_at_most(0.01))
         stack.enter_context(on_processor(-1))
         os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
-        stack.callback(os.sched_setscheduler, 0, os.SCHED_OTHER, os.sched_param(0))
         proxies = stack.enter_context(all_proxies(prefixes, is_counted))
         for number, load in enumerate(loads, 1):
             for each in rows_of(load, proxies):
@@ -365,5 +380,4 @@ def measure(prefixes: dict, only: str, is_counted: bool) -> list[dict]:
 
 
 if __name__ == "__main__":
-    with leaps_of_at_most(0.01):
-        print(json.dumps(measure(*json.loads(sys.argv[1]))))
+    print(json.dumps(measure(*json.loads(sys.argv[1]))))

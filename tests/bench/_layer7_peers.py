@@ -2,18 +2,21 @@
 """The proxies of the benchmark `layer7`. Each has a namespace of its own, with one veth pair to the namespace of
 the clients and servers.
 
-A proxy runs with one of these profiles, tuned as its users would tune it. All but the last have one worker.
+A proxy runs with one of these profiles, tuned as its users would tune it. All but `two` have one worker.
 
     requests      small requests; connections to the servers stay open
-    rules         the same, and /api/ has a list of clients, a rate limit, a prefix that is stripped, and two computed headers
+    visit         the same with an access log in a file; nginx buffers the log, and has room for a whole response
+    passed        TLS passes through to the server that the client's SNI names
+    rules         as requests, and /api/ has a list of clients, a rate limit, a prefix that is stripped, and two computed headers
     bulk          large bodies: HAProxy splices, nginx uses no temporary files, and both have buffers of 64 KB
     far           uploads over a distance: HAProxy has a large window, and nginx buffers the request
     certificates  a certificate and a route for each of many hosts
-    two           as requests, with two workers that may use every processor
+    one, two      as requests, with so many workers that may use every processor
 """
 
 import os
 import re
+import shutil
 import signal
 import socket
 import ssl
@@ -67,7 +70,7 @@ class Proxy:
         self.stop()
         hosts = sorted(path.stem for path in self.certificates.glob("*.pem")) if profile == "certificates" else [HOST]
         self.file.write_text(self.config(profile, hosts))
-        unpinned = ["taskset", "-c", f"0-{os.cpu_count() - 1}"] if profile == "two" else []
+        unpinned = ["taskset", "-c", f"0-{os.cpu_count() - 1}"] if profile in ("one", "two") else []
         self.process, self.profile = self.node.start("proxy", [*unpinned, *self.prefix, *self.command()]), profile
         wait_for(lambda: not self.process.alive() or self.serves_certificate(hosts[-1]), 600, f"{self.node.name} answers", 0.05)
         if not self.process.alive():
@@ -100,6 +103,9 @@ class Proxy:
 
         return sum(of(pid) for pid in self.pids if Path(f"/proc/{pid}").exists())
 
+    def is_idle(self) -> bool:
+        return not any("State:\tR" in Path(f"/proc/{pid}/status").read_text() for pid in self.pids)
+
     def nanoseconds_by_thread(self) -> dict[Path, int]:
         return {task: int((task / "schedstat").read_text().split()[0]) for pid in self.node.pids() for task in Path(f"/proc/{pid}/task").iterdir()}
 
@@ -114,9 +120,16 @@ class Proxy:
 
 class Lvsd(Proxy):
     def command(self) -> list:
-        return ["lvsd", "--config", self.file, "--socket", self.folder / "socket", "--state-dir", self.folder / "state"]
+        """It runs with the libraries of its release, such as OpenSSL, nghttp2 and libc. This machine adds those that are missing there."""
+        program = shutil.which("lvsd")
+        for name in re.findall(r"(\S+) => not found", self.node.run([*self.prefix, "ldd", program, f"{program}-proxy"]).stdout):
+            shutil.copy(f"/usr/lib/{os.uname().machine}-linux-gnu/{name}", self.folder)
+        return ["env", f"LD_LIBRARY_PATH={self.folder}", program, "--config", self.file, "--socket", self.folder / "socket",
+                "--state-dir", self.folder / "state"]
 
     def config(self, profile: str, hosts: list[str]) -> str:
+        if profile == "passed":
+            return f'[virtual_service.tls]\naddress = "{self.address}:443"\nroutes = [{{ sni = "{HOST}", servers = ["{SERVER}:443"] }}]\n'
         routes = [f'{{ host = "{host}", servers = ["{SERVER}:80"] }}' for host in hosts]
         routes += [f'{{ host = "{HOST}", path = "/sink/", servers = ["{SERVER}:{PORTS["sink"]}"] }}',
                    f'{{ host = "{HOST}", path = "/grpc/", servers = ["{SERVER}:{PORTS["grpc"]}"], server_protocol = "http2" }}']
@@ -124,25 +137,41 @@ class Lvsd(Proxy):
             routes.append(f'{{ host = "{HOST}", path = "/api/", servers = ["{SERVER}:80"], allow = {list(ALLOWED)}, rate_limit = "100000/10s", '
                           'strip_prefix = true, set_headers = ["X-Real-IP: ${client}", "X-Origin: ${scheme}://${host}"] }')
         listed, is_many = f'routes = [{", ".join(routes)}]\n', profile == "certificates"
+        log = f'access_log = "text"\naccess_log_file = "{self.folder}/access.log"\n' if profile == "visit" else ""
         return (f'global.workers = {1 + (profile == "two")}\n[virtual_service.tls]\naddresses = ["{self.address}:443", "{FAR}:443"]\nidle_timeout = "10m"\n'
-                f'certificates = ["{self.certificates}/{"*" if is_many else HOST}.pem"]\n{listed}' +
+                f'certificates = ["{self.certificates}/{"*" if is_many else HOST}.pem"]\n{log}{listed}' +
                 ("" if is_many else f'[virtual_service.plain]\naddress = "{self.address}:80"\n{listed}'))
 
 
 class HAProxy(Proxy):
     reload_signal = signal.SIGUSR2
     TUNING = {"bulk": "tune.bufsize 65536\n    tune.pipesize 262144", "far": "tune.h2.initial-window-size 4194304"}
+    PASSED = f"""global
+    nbthread 1
+    maxconn 3000
+listen tls
+    bind :443
+    timeout connect 5s
+    timeout client 10m
+    timeout server 10m
+    tcp-request inspect-delay 5s
+    tcp-request content reject unless {{ req.ssl_sni -i {HOST} }}
+    server one {SERVER}:443
+"""
 
     def command(self) -> list:
         return ["haproxy", "-W", "-db", "-f", self.file]
 
     def config(self, profile: str, hosts: list[str]) -> str:
+        if profile == "passed":
+            return self.PASSED
         (self.folder / "hosts.map").write_text("".join(f"{host} files\n" for host in hosts))
         is_many = profile == "certificates"
         routes = (f"use_backend %[req.hdr(host),lower,map({self.folder}/hosts.map)]" if is_many else
                   "".join(f"use_backend {name} if {{ path_beg /{name}/ }} {{ hdr(host) -i {HOST} }}\n    " for name in ("api", "sink", "grpc")[profile != "rules":]) +
                   "default_backend files")
         splicing = "option splice-request\n    option splice-response" if profile == "bulk" else ""
+        log = "log stdout format raw daemon\n    option httplog" if profile == "visit" else ""
         return f"""global
     nbthread {1 + (profile == "two")}
     maxconn 3000
@@ -153,6 +182,7 @@ defaults
     timeout client 10m
     timeout server 10m
     http-reuse always
+    default-server pool-purge-delay 10m
     option forwardfor
 frontend plain
     bind :80
@@ -161,6 +191,7 @@ frontend plain
     {routes}
 frontend tls
     bind :443 ssl crt {self.certificates if is_many else self.certificates / f"{HOST}.pem"} alpn h2,http/1.1
+    {log}
     http-request set-header X-Forwarded-Proto https
     {routes}
 backend api
@@ -177,6 +208,7 @@ backend api
 
 class Nginx(Proxy):
     TUNING = {"bulk": "proxy_buffering off; proxy_request_buffering off; proxy_buffer_size 64k; proxy_buffers 4 64k; client_body_buffer_size 64k;",
+              "visit": "proxy_buffer_size 32k; proxy_buffers 4 32k;",
               "rules": "limit_req_zone $binary_remote_addr zone=api:32m rate=10000r/s;",
               "certificates": "server_names_hash_max_size 16384; server_names_hash_bucket_size 128;"}
 
@@ -189,6 +221,8 @@ class Nginx(Proxy):
             if profile == "two":
                 listen = listen.replace(";", " reuseport;")
             more = "location /sink/ { proxy_pass http://sink; } location /grpc/ { grpc_pass grpc://grpc; }" if host == HOST else ""
+            if profile == "visit":
+                more += f" access_log {self.folder}/access.log combined buffer=64k;"
             if profile == "rules":
                 more += (f" location /api/ {{ {''.join(f'allow {each}; ' for each in ALLOWED)}deny all; limit_req zone=api burst=100000 nodelay; "
                          f'proxy_pass http://files/; proxy_set_header Connection ""; proxy_set_header Host $host; {forwarding}'
@@ -196,6 +230,9 @@ class Nginx(Proxy):
             return (f"server {{ {listen} server_name {host}; ssl_certificate {self.certificates}/{host}.pem; "
                     f"ssl_certificate_key {self.certificates}/{host}.pem; location / {{ proxy_pass http://files; }} {more} }}\n")
 
+        if profile == "passed":
+            return (f"load_module modules/ngx_stream_module.so; {nginx_config(self.folder, '')}"
+                    f"stream {{ upstream {HOST} {{ server {SERVER}:443; }} server {{ listen 443; ssl_preread on; proxy_pass $ssl_preread_server_name; }} }}")
         forwarding = "".join(f"{module}_set_header X-Forwarded-For $proxy_add_x_forwarded_for; {module}_set_header X-Forwarded-Proto $scheme; "
                              for module in ("proxy", "grpc"))
         pools = "".join(f"upstream {name} {{ server {SERVER}:{port}; keepalive 1024; keepalive_requests 1000000; }}\n" for name, port in PORTS.items())

@@ -2,8 +2,8 @@
 """`tests/lab bench fullnat`: the cost of full NAT in our module, in one machine that counts instructions.
 
 The rows "packet" compare it with the kernel's IPVS, conntrack and a masquerade rule. They are the cost of a packet beyond being
-generated and dropped, on the director of the benchmark `kernel`. The next rows compare it with HAProxy in TCP mode. They are the
-cost beyond plain routing, as in the benchmark `layer7`; a negative number is cheaper than routing. Both send the PROXY header of
+generated, on the director of the benchmark `kernel`. The next rows compare it with HAProxy in TCP mode. They are the cost of
+client, director and server together, as in the rows "late" of the benchmark `layer7`. Both send the PROXY header of
 version 2 to nginx. LVSD_BENCH_SCALE=4 divides the numbers of packets and requests.
 """
 
@@ -40,8 +40,8 @@ http {{
 """
 HAPROXY = "global\n nbthread 1\n maxconn 100\ndefaults\n mode tcp\n timeout connect 5s\n timeout client 30s\n timeout server 30s\n" + "".join(
     f"listen port{port}\n bind :{port}\n server one {SERVER}:1{port} send-proxy-v2\n" for port in (80, 81))
-# The port, the number of requests, and our aim.
-REQUESTS = {"a request on an open connection": (80, 4000, 0.1), "a connection with one request": (81, 2000, 0.25)}
+# The port and the number of requests.
+REQUESTS = {"a request on an open connection": (80, 4000), "a connection with one request": (81, 2000)}
 
 
 def row(name: str, peer: str, theirs: float, ours: float, aim) -> dict:
@@ -53,6 +53,7 @@ class Packets:
 
     def __init__(self, bench, guest):
         self.bench, self.wire = bench, load(TESTS / "kmod/vm/wire.py")
+        self.write = guest.LIBC.write  # os.write() would spend instructions on an exception while the device is down
         self.ends = {4: (guest.CLIENT, guest.VIP, guest.SERVER), 6: (guest.CLIENT6, guest.VIP6, guest.SERVER6)}
         with bench.inside():
             self.tap = os.open("/dev/net/tun", os.O_RDWR)
@@ -70,7 +71,7 @@ class Packets:
     def send(self, frames: list[bytes], out: bool = True) -> float:
         before, begun = self.bench.sent(), time.monotonic_ns()
         for frame in frames:
-            os.write(self.tap, frame)
+            self.write(self.tap, frame, len(frame))
         spent = time.monotonic_ns() - begun
         self.bench.check(self.bench.sent() - before, len(frames) * out)
         return spent / len(frames)
@@ -98,13 +99,13 @@ def same_ports(*_) -> range:
 
 
 def measure_packets(guest) -> list[dict]:
-    guest.load_module("stock")
+    guest.load_module("stock", guest.TUNING)
     bench = guest.Bench("", "stock", SCALE, [])
     with bench.director(many=False), closing(Packets(bench, guest)) as packets:
-        bench.sh("tc qdisc add dev tap0 clsact; tc filter add dev tap0 ingress matchall action drop", inside=True)
-        dropped = packets.costs(same_ports, out=False)
+        with bench.generator_alone():
+            generator = packets.costs(same_ports, out=False)
         services = ((f"-t {guest.VIP}", guest.SERVER), (f"-u {guest.VIP}", guest.SERVER), (f"-t [{guest.VIP6}]", f"[{guest.SERVER6}]"))
-        bench.sh("tc qdisc del dev tap0 clsact; echo 1 > /proc/sys/net/ipv4/vs/conntrack\n"
+        bench.sh("echo 1 > /proc/sys/net/ipv4/vs/conntrack\n"
                  "nft 'table inet t { chain c { type nat hook postrouting priority 100; masquerade; }; }'\n" +
                  "".join(f"ipvsadm -A {service}:80 -s rr; ipvsadm -a {service}:80 -r {server}:80 -m\n" for service, server in services), inside=True)
         theirs = packets.costs(same_ports)
@@ -122,7 +123,7 @@ def measure_packets(guest) -> list[dict]:
             table.add(packets.ends[version][1], 80, [(packets.ends[version][2], 80)], protocol, sources=[OWN[version]])
         ours = packets.costs(lambda protocol, version: [each.source[1] for each in table.connections()
                                                         if (each.protocol, each.source[0]) == (protocol, OWN[version])])
-    return [row(name, "masquerade", theirs[name] - dropped[name], ours[name] - dropped[name], 0.15) for name in ours]
+    return [row(name, "masquerade", theirs[name] - generator[name], ours[name] - generator[name], 0.2) for name in ours]
 
 
 def measure_requests(cluster) -> list[dict]:
@@ -138,7 +139,7 @@ def measure_requests(cluster) -> list[dict]:
         return (spent(url, 32 + count) - spent(url, 32)) / count
 
     def costs(address: str) -> dict:
-        return {name: each(f"http://{address}:{port}/", count // SCALE) for name, (port, count, _) in REQUESTS.items()}
+        return {name: each(f"http://{address}:{port}/", count // SCALE) for name, (port, count) in REQUESTS.items()}
 
     (folder / "nginx.conf").write_text(NGINX.format(folder=folder, body="x" * 100))
     (folder / "haproxy.cfg").write_text(HAPROXY)
@@ -150,10 +151,10 @@ def measure_requests(cluster) -> list[dict]:
         stack.callback(node.start("haproxy", ["haproxy", "-f", folder / "haproxy.cfg"]).stop)
         theirs = costs(DIRECTOR)
     with closing(fullnat.Table(node)) as table:
-        for port, _, _ in REQUESTS.values():
+        for port, _ in REQUESTS.values():
             table.add(DIRECTOR, port, [(SERVER, 100 + port)], sources=[SOURCE], proxy=2)
         ours = costs(DIRECTOR)
-    return [row(name, "HAProxy", theirs[name] - routed[name], ours[name] - routed[name], case[2]) for name, case in REQUESTS.items()]
+    return [row(name, peer, found[name], ours[name], "-") for peer, found in (("HAProxy", theirs), ("plain routing", routed)) for name in REQUESTS]
 
 
 def measure_memory() -> list[dict]:
@@ -172,7 +173,7 @@ def run(ctx) -> list[dict]:
 
 def main() -> None:
     guest = load(TESTS / "bench/_kernel_guest.py")
-    subprocess.run(["modprobe", "-a", "veth", "dummy", "sch_ingress", "cls_matchall", "act_gact", "tun"], check=True)
+    subprocess.run(["modprobe", "-a", "veth", "dummy", "tun"], check=True)
     guest.unload_modules()
     rows = measure_packets(guest)
     with Cluster(NAT) as cluster:

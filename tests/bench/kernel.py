@@ -2,9 +2,9 @@
 """`tests/lab bench kernel`: the cost of IPVS in instructions, the kernel's own module beside ours.
 
 Both are measured in one boot of a machine that counts instructions; tests/bench/_kernel_guest.py is what runs there
-and says how. Costs are what a packet needs beyond being generated and dropped at the ingress of the director.
+and says how. A packet counts from its entry into the stack to the device that sends it; only the rows "virtio" have a driver.
 Without a module of ours in the tree only the kernel's is measured. LVSD_BENCH_SCALE=4 divides the packet counts,
-LVSD_BENCH_PARTS="baseline schedulers" leaves out the other parts and LVSD_BENCH_SCHEDULERS="lc twos" the other schedulers.
+LVSD_BENCH_PARTS="whole schedulers" leaves out the other parts and LVSD_BENCH_SCHEDULERS="lc twos" the other schedulers.
 LVSD_BENCH_KERNEL=new boots another kernel than 6.1.
 """
 
@@ -15,7 +15,7 @@ from pathlib import Path
 
 from labkit import packages
 
-HELP = "instructions per packet and per request, memory per connection: the kernel's IPVS beside ours"
+HELP = "instructions per connection, packet and request, memory per connection: the kernel's IPVS beside ours"
 HERE = Path(__file__).resolve().parent
 COMPILE = ("g++", "-std=c++23", "-O2", "-static", "-Wall", "-Wextra", "-Wpedantic", "-Wshadow", "-Wconversion", "-Werror")
 
@@ -60,9 +60,9 @@ FLAT = {
 }
 # Rows with a bound of their own.
 WANTED = {"memory/connection, slab": "128", "flooded/syn4": "ratio 0.5", "read ip_vs_stats/1000 x 5": "ratio 1",
-          "read ip_vs_stats_percpu/1000 x 5": "ratio 1", "established NAT/udp4": "ratio 0.3", "established DR/udp4": "ratio 0.28",
+          "read ip_vs_stats_percpu/1000 x 5": "ratio 1", "established NAT/udp4": "ratio 0.38", "established DR/udp4": "ratio 0.37",
           "established reply/udp4": "ratio 0.32", "established NAT/tcp4": "ratio 0.4", "established NAT/udp6": "ratio 0.4",
-          "established TUN/udp4": "ratio 0.4", "established NAT/virtio": "ratio 0.55",
+          "established TUN/udp4": "ratio 0.47", "established NAT/virtio": "ratio 0.55",
           "established NAT/virtio, no tx irq": "ratio 0.55", "flood x 10: established, packets lost": "0",
           "established NAT behind a firewall/udp4": "ratio 0.25", "established NAT behind a firewall/tcp4": "ratio 0.25",
           "flood x 10: new clients served, %": "at least 90"}
@@ -103,11 +103,15 @@ def _kind(name: str) -> str:
 
 
 def _generator(values: dict, module: str, name: str) -> float:
-    """The cost of generating and dropping the packet, if this is about packets."""
+    """The cost of generating the packet, if this is about packets."""
     if not name.startswith(("forward", "established", "new", "lookup", "flooded", "other traffic", "a packet in")):
         return 0.0
-    kind = _kind(name) if _kind(name)[:3] in ("udp", "tcp", "syn", "vir") else "udp4"
-    return values.get(f"drop/{kind}", {}).get(module, 0.0)
+    kind = "pktgen" if name.startswith("new") else "udp4" if name.startswith("lookup") else _kind(name)
+    dropped = values[f"drop/{kind}"][module]
+    if kind.startswith("virtio"):
+        return dropped
+    # A packet that tc drops has entered the stack. That part is the director's work.
+    return dropped - (values["drop/udp4"][module] - values["generator/udp4"][module])
 
 
 def _row(name: str, measured: dict[str, float], wanted: str) -> dict:

@@ -1,28 +1,25 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""`tests/lab bench layer7`: lvsd-proxy beside HAProxy and nginx of Debian 12 and 13. The ratio is that to the best peer.
+"""`tests/lab bench layer7`: lvsd-proxy beside HAProxy and nginx of Debian 12 and 13.
 
 LVSD_BENCH_ONLY is a regular expression that chooses rows by name, such as "browser|gRPC" or "late". LVSD_BENCH_SCALE=4 divides
 the numbers of requests, rounds and certificates.
 
-The workloads of _layer7_loads.py run against all peers; _layer7_peers.py says how these are tuned. The rows "browser" are the
-instructions in the proxy's processes, kernel included. The others are measured on this machine. "certificates" has 2,000 of
-them, and renews one.
+The workloads of _layer7_loads.py run against all peers; _layer7_peers.py says how these are tuned. Instructions are those of the proxy's
+processes, kernel included. They say little about the time that cryptography takes, so every row in which TLS ends at the proxy is
+timed on this machine. "certificates" has 2,000 of them, and renews one.
 
 The other rows are in this file, and have only this machine's HAProxy as their peer.
 
-"small" are the instructions that a director adds to a small request on an open connection. Client (h2load), director and server
-(nginx) share one machine that counts instructions. "Added" is the cost beyond plain routing through the director. Where TLS ends
-at the director, it includes the client's share of TLS and of HTTP/2, for both proxies alike.
-
 The rows "late" compare late binding with HAProxy in TCP mode, which splices the large answer. Their requests (ab) are HTTP, so that
-the handshakes of TLS do not hide the difference. The row of bytes is the kernel's memory for each idle connection, and for
-HAProxy also that of its process.
+the handshakes of TLS do not hide the difference. They count the instructions of client, director and server together.
+The row of bytes is the kernel's memory for each idle connection, and for HAProxy also that of its process.
 
 "p99" is the 99th percentile of the latency, while 64 clients ask at half of HAProxy's greatest rate. It is measured on this
 machine, as the median of rounds that alternate between the proxies. Each proxy has one processor, and client and server share
 another.
 """
 
+import itertools
 import json
 import os
 import re
@@ -56,8 +53,8 @@ HOST = "site.example.org"
 NGINX = """
 daemon off; master_process off; pid {folder}/nginx.pid; events {{ worker_connections 4000; }} worker_rlimit_nofile 5000;
 http {{
-    access_log off; keepalive_requests 1000000; ssl_certificate {folder}/site.pem; ssl_certificate_key {folder}/site.pem;
-    server {{ listen 80; listen 443 ssl; return 200 "{body}"; }}
+    access_log off; keepalive_requests 1000000;
+    server {{ listen 80; return 200 "{body}"; }}
     server {{ listen 81; keepalive_timeout 0; location / {{ return 200 "{body}"; }} }}
     server {{ listen 82; root {folder}; }}
 }}
@@ -75,7 +72,6 @@ defaults
     http-reuse always
 frontend site
     bind :80
-    bind :443 ssl crt {folder}/site.pem alpn h2,http/1.1
     option forwardfor
     use_backend api if {{ hdr(host) -i {host} }} {{ path_beg /api/ }}
     default_backend web
@@ -83,57 +79,33 @@ backend api
     server one {server}:80
 backend web
     server one {server}:80
-listen passed
-    mode tcp
-    bind :8443
-    server one {server}:443
 """ + "".join(f"""listen once{port}
     mode tcp
     bind :80{port}
     {"option splice-response" if port == 82 else ""}
     server one {{server}}:{port}
 """ for port in (80, 81, 82))
-ROUTES = 'routes = [{{ host = "{host}", path = "/api/", servers = ["{server}:80"] }}, {{ servers = ["{server}:80"] }}]'
 LVSD = """
-[virtual_service]
-plain = {{ address = "{director}:80", ROUTES }}
-ended = {{ address = "{director}:443", certificates = ["{folder}/site.pem"], ROUTES }}
-passed = {{ address = "{director}:8443", routes = [{{ sni = "{host}", servers = ["{server}:443"] }}] }}
-""".replace("ROUTES", ROUTES)
+[virtual_service.plain]
+address = "{director}:80"
+routes = [{{ host = "{host}", path = "/api/", servers = ["{server}:80"] }}, {{ servers = ["{server}:80"] }}]
+"""
 LATE = "".join(f'''[virtual_service.once{port}]
 address = "{DIRECTOR}:80{port}"
 late_binding = "on"
 routes = [{{ host = "{HOST}", servers = ["{SERVER}:{port}"] }}]
 ''' for port in (80, 81, 82))
-# The server's port, the path, the number of requests, and our aim.
-LATE_CASES = {"late: a request on an open connection": (80, "", 4000, 0.1), "late: a connection with one request": (81, "", 2000, 0.3),
-              "late: an answer of 1 MB": (82, "large", 400, 0.2)}
+# The server's port, the path, and the number of requests.
+LATE_CASES = {"late: a request on an open connection": (80, "", 4000), "late: a connection with one request": (81, "", 2000),
+              "late: an answer of 1 MB": (82, "large", 400)}
 LATE_BYTES = "late: an idle connection"
 IDLE = 1000
-
-# The arguments of h2load, the director's port, the scheme of the same request by plain routing, and our aim.
-CASES = {"HTTP": (f"--h1 http://{HOST}/", 80, "http", 0.7), "TLS ends here": (f"--h1 https://{HOST}/", 443, "http", 0.85),
-         "HTTP/2": (f"https://{HOST}/", 443, "http", "-"), "TLS passed through": (f"--h1 https://{HOST}/", 8443, "https", 1.0)}
-
-
-def cost(client, arguments: str, to: str) -> float:
-    """The difference of two runs leaves the handshakes out."""
-    def spent(count: int) -> float:
-        told = client.run(["h2load", "-c8", f"-n{count}", f"--connect-to={to}", *arguments.split()]).stdout
-        assert f" {count} 2xx" in told, told
-        return count * 1e9 / float(re.search(r"([\d.]+) req/s", told)[1])
-
-    wait_for(lambda: spent(16), 60, f"{to} answers", 0.5)
-    count = 2000 // SCALE
-    return (spent(200 + count) - spent(200)) / count
 
 
 def prepare(cluster):
     """Starts the server. Returns a function for each proxy that starts it."""
     client, node, folder = cluster["c1"], cluster["d1"], cluster.directory
     names = {"folder": folder, "host": HOST, "director": DIRECTOR, "server": SERVER, "body": "x" * 100}
-    subprocess.run(f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN={HOST} -keyout - > {folder}/site.pem",
-                   shell=True, check=True, stderr=subprocess.DEVNULL)
     (folder / "nginx.conf").write_text(NGINX.format(**names))
     (folder / "haproxy.cfg").write_text(HAPROXY.format(**names))
     cluster["s1"].start("nginx", ["nginx", "-c", folder / "nginx.conf"])
@@ -144,20 +116,7 @@ def prepare(cluster):
 
 def row(name: str, theirs: float, ours: float, aim, unit: str = "instructions") -> dict:
     number = next(number for number, release in RELEASES.items() if release == releases.here())
-    return loads.row(name, unit, {"lvsd": ours, f"HAProxy/{number}": theirs}, str(aim))
-
-
-def measure(cluster) -> list[dict]:
-    client, proxies = cluster["c1"], prepare(cluster)
-    routed = {scheme: cost(client, f"--h1 {scheme}://{HOST}/", f"{SERVER}:{port}") for scheme, port in (("http", 80), ("https", 443))}
-
-    def added(proxy) -> dict:
-        out = {name: cost(client, words, f"{DIRECTOR}:{port}") - routed[scheme] for name, (words, port, scheme, _) in CASES.items()}
-        proxy.stop()
-        return out
-
-    theirs, ours = (added(start()) for start in proxies)
-    return [row(f"small: {name}", theirs[name], ours[name], case[3]) for name, case in CASES.items()]
+    return loads.row(name, unit, {f"lvsd/{number}": ours, f"HAProxy/{number}": theirs}, str(aim))
 
 
 def idle_bytes(cluster, used) -> float:
@@ -184,8 +143,8 @@ def measure_late(cluster) -> list[dict]:
         wait_for(lambda: spent(url, 16), 20, f"{url} answers")
         return (spent(url, 32 + count) - spent(url, 32)) / count
 
-    def costs(to) -> dict:
-        return {name: each(f"http://{to(port)}/{path}", count // SCALE) for name, (port, path, count, _) in LATE_CASES.items()}
+    def costs() -> dict:
+        return {name: each(f"http://{DIRECTOR}:80{port}/{path}", count // SCALE) for name, (port, path, count) in LATE_CASES.items()}
 
     def in_table() -> int:
         buckets = int(re.search(r"size=(\d+)", cluster["d1"].run(["cat", "/proc/net/ip_vs"]).stdout)[1])
@@ -193,18 +152,18 @@ def measure_late(cluster) -> list[dict]:
 
     start_haproxy, _ = prepare(cluster)
     (cluster.directory / "large").write_bytes(bytes(1_000_000))
-    routed, haproxy = costs(lambda port: f"{SERVER}:{port}"), start_haproxy()
-    theirs = costs(lambda port: f"{DIRECTOR}:80{port}")
+    haproxy = start_haproxy()
+    theirs = costs()
     # Half of the sockets are those of client and server.
     their_bytes = idle_bytes(cluster, lambda: slab_bytes("TCP|sock_inode_cache") // 2 +
                              4096 * int(Path(f"/proc/{haproxy.pid}/statm").read_text().split()[1]))
     haproxy.stop()
     director = Director(cluster["d1"], LATE).start()
     wait_for(lambda: "late binding: used" in director.screen("once80") and "lvsd-proxy is running" in director.log(), 60, "lvsd binds late")
-    our_bytes, ours = idle_bytes(cluster, in_table), costs(lambda port: f"{DIRECTOR}:80{port}")
+    our_bytes, ours = idle_bytes(cluster, in_table), costs()
     served = cluster["d1"].run(["cat", "/proc/net/ip_vs_conn"]).stdout.count(" 00000000 ")
     assert served <= 9 * 8, f"lvsd-proxy has served {served}; each run of ab opens up to 8 connections that it does not use"
-    return [*(row(name, theirs[name] - routed[name], ours[name] - routed[name], case[3]) for name, case in LATE_CASES.items()),
+    return [*(row(name, theirs[name], ours[name], "-") for name in LATE_CASES),
             row(LATE_BYTES, their_bytes, our_bytes, "200 bytes", "bytes")]
 
 
@@ -231,12 +190,22 @@ def latency(cluster) -> dict:
 
 
 def run(ctx) -> list[dict]:
-    def counted(program: str, argument: str, ipvs: str) -> list[dict]:
-        return json.loads(ctx.vm(["env", f"PYTHONPATH={ctx.root}/tests", "/usr/bin/python3", program, argument], "--icount", "--ipvs", ipvs,
-                                 "--timeout", "3600"))
+    folder = Path(__file__).parent
+    python = ["env", f"PYTHONPATH={ctx.root}/tests", f"OPENSSL_CONF={folder}/_layer7_openssl.cnf", "/usr/bin/python3"]
+
+    def counted(ipvs: str, *command: str) -> list[dict]:
+        return json.loads(ctx.vm([*python, *command], "--icount", "--ipvs", ipvs, "--timeout", "3600"))
+
+    def timed() -> list[dict]:
+        done = subprocess.run([*python, loads.__file__, json.dumps([prefixes(), only, False])], stdout=subprocess.PIPE)
+        if done.returncode != 0:
+            raise LabError("a workload has failed; the reason is above")
+        return json.loads(done.stdout)
 
     def prefixes() -> dict:
-        return {number: workshop.command(release, ("peers",), shared=(Path(tempfile.gettempdir()),)) for number, release in RELEASES.items()}
+        """The programs that were built here run on this release and on later ones."""
+        usable = itertools.dropwhile(lambda each: each[1] != releases.here(), RELEASES.items())
+        return {number: workshop.command(release, ("peers",), shared=(Path(tempfile.gettempdir()), ctx.bin, folder)) for number, release in usable}
 
     def on_this_machine() -> list[dict]:
         with Cluster(NAT) as cluster:
@@ -246,10 +215,9 @@ def run(ctx) -> list[dict]:
         return [name for load in loads.chosen("", is_counted) for name in load.rows]
 
     only = os.environ.get("LVSD_BENCH_ONLY", "")
-    parts = [("browsers' requests, in a virtual machine", names(True), lambda: counted(loads.__file__, json.dumps([prefixes(), only, True]), "none")),
-             ("time and memory", names(False), lambda: loads.measure(prefixes(), only, False)),
-             ("small requests, in a virtual machine", [f"small: {name}" for name in CASES], lambda: counted(__file__, "proxy", "none")),
-             ("late binding, in a virtual machine", [*LATE_CASES, LATE_BYTES], lambda: counted(__file__, "late", "bundled")),
+    parts = [("instructions, in a virtual machine", names(True), lambda: counted("none", loads.__file__, json.dumps([prefixes(), only, True]))),
+             ("time and memory", names(False), timed),
+             ("late binding, in a virtual machine", [*LATE_CASES, LATE_BYTES], lambda: counted("bundled", __file__)),
              ("latency", ["p99"], on_this_machine)]
     parts = [(title, part) for title, rows, part in parts if any(re.search(only, name) for name in rows)]
     if not parts:
@@ -264,4 +232,4 @@ def run(ctx) -> list[dict]:
 
 if __name__ == "__main__":
     with Cluster(NAT) as made:
-        print(json.dumps((measure_late if sys.argv[1] == "late" else measure)(made)))
+        print(json.dumps(measure_late(made)))

@@ -60,9 +60,9 @@ def run(name: str | None, as_json: bool, record: bool) -> int:
         raise LabError(f"there is no benchmark '{name}'; there are: {', '.join(known) or 'none yet'}")
     if record and name not in performance.BENCHMARKS:
         raise LabError(f"--record takes one of these benchmarks: {', '.join(performance.BENCHMARKS)}")
-    packages.ensure("build", "vm", "cluster", "test")
-    if build.has_sources():
-        build.build("release", *build.WHAT_RUNS)
+    packages.ensure("build", "vm", "cluster", "pytest", "test")
+    build.use("release")
+    build.build("release", *build.WHAT_RUNS)
     context = Context(ROOT, bin_dir())
     os.environ["PATH"] = f"{context.bin}:{os.environ['PATH']}"
     results = {}

@@ -2,13 +2,14 @@
 """`lab bench NAME --record`: puts results into etc/doc/performance.json, and writes the page and its chart from that file.
 
 The file has for each benchmark its rows by name. A row has the cells of the benchmark and the day of the run.
+The words of the page are in performance.md.in. The README's figures are written, too.
 """
 
 import datetime
 import json
 import re
 import subprocess
-import textwrap
+from dataclasses import dataclass
 from pathlib import Path
 from xml.sax.saxutils import escape
 
@@ -17,21 +18,29 @@ from ..machine import kernels
 from ..paths import ROOT
 
 RECORD, PAGE, CHART = (ROOT / f"etc/doc/performance.{ending}" for ending in ("json", "md", "svg"))
-PROXIES = ("lvsd", "HAProxy/12", "nginx/12", "HAProxy/13", "nginx/13")
+README, TEMPLATE = ROOT / "README.md", Path(__file__).with_name("performance.md.in")
+PROXIES = ("lvsd/12", "HAProxy/12", "nginx/12", "lvsd/13", "HAProxy/13", "nginx/13")
+SHORT, VISIT, IDLE = "whole TCP, 10 packets, NAT", "whole: an HTTPS visit", "memory: an idle HTTP/2 connection"
 # The rows of the benchmark `kernel` that the page shows, and their titles.
 KERNEL_ROWS = {
-    "established NAT/tcp4": "a packet of a TCP connection, NAT", "established NAT/udp4": "a UDP packet, NAT",
-    "established DR/udp4": "a UDP packet, direct routing", "established TUN/udp4": "a UDP packet, tunnel",
-    "established NAT, 10000 clients/udp4": "a UDP packet, NAT, 10,000 busy clients",
-    "a packet in two seconds, default settings/udp4": "a UDP packet of a quiet flow, NAT",
-    "new NAT/udp4": "the first packet of a flow, NAT",
+    SHORT: "whole: TCP, 10 packets, NAT", f"{SHORT}/virtio": "whole: TCP, 10 packets, NAT, with the driver",
+    "whole TCP, 26 packets, NAT": "whole: TCP, 26 packets, NAT", "whole UDP, 2 packets, NAT": "whole: a UDP query, NAT",
+    "whole TCP, 10 packets, DR": "whole: TCP, 10 packets, direct routing", "whole TCP, 26 packets, DR": "whole: TCP, 26 packets, direct routing",
+    "whole UDP, 2 packets, DR": "whole: a UDP query, direct routing",
+    "established NAT/tcp4": "busy: TCP, NAT", "established NAT/udp4": "busy: UDP, NAT", "established NAT/virtio": "busy: UDP, NAT, with the driver",
+    "established DR/udp4": "busy: UDP, direct routing", "established TUN/udp4": "busy: UDP, tunnel",
+    "established NAT, 10000 clients/udp4": "packet: one of 10,000 busy clients, NAT",
+    "a packet in two seconds, default settings/udp4": "packet: a quiet flow, NAT", "new NAT/udp4": "packet: the first of a flow, NAT",
 }
+# The rows of the summary, which the README has, too.
+HEADLINES = {SHORT: "instructions for a whole short TCP connection, NAT, without the driver",
+             VISIT: "µs of processor time for a whole HTTPS visit, X25519", IDLE: "KB for an idle HTTP/2 connection"}
 BENCHMARKS = ("kernel", "layer7", "soak")
 
 
 def record(name: str, rows: list[dict]) -> None:
     """Rows that this run has left out stay as they are, except those of a soak."""
-    known = json.loads(RECORD.read_text()) if RECORD.exists() else {}
+    known = json.loads(RECORD.read_text())
     if name == "soak":
         known.pop(name, None)
     for row in rows:
@@ -41,6 +50,7 @@ def record(name: str, rows: list[dict]) -> None:
                 row | {"day": str(datetime.date.today())}
     known["versions"] = _versions()
     RECORD.write_text(json.dumps(known, indent=1) + "\n")
+    README.write_text(readme(known, README.read_text()))
     PAGE.write_text(page(known))
     CHART.write_text(chart(known))
 
@@ -55,10 +65,39 @@ def _versions() -> dict[str, str]:
             "processor": re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())[1]}
 
 
-def ratios(known: dict) -> dict[str, float]:
-    """The cost of lvsd, where the best peer has 1."""
-    return ({f"IPVS: {KERNEL_ROWS[name]}": row["ours/stock"] for name, row in known.get("kernel", {}).items()} |
-            {name: row["ratio"] for name, row in known.get("layer7", {}).items() if row["ratio"] != "-"})
+def worst_pair(cells: dict) -> tuple[float, float]:
+    """The costs of lvsd and of the best peer on the same release of Debian: on that release where lvsd compares worse."""
+    costs = {column: cells[column] for column in PROXIES if cells.get(column, "-") != "-"}
+    pairs = [(costs[ours], min(costs[peer] for peer in peers if peer in costs)) for ours, *peers in (PROXIES[:3], PROXIES[3:]) if ours in costs]
+    return max(pairs, key=lambda pair: pair[0] / pair[1] if pair[1] else pair[0])
+
+
+@dataclass(frozen=True)
+class Result:
+    title: str
+    unit: str
+    ours: float
+    theirs: float
+    ratio: float | str  # "-" if the peer's cost is 0
+
+    def cells(self) -> list:
+        return [self.ours, self.theirs, _ratio(self.ratio)]
+
+    def is_lost(self) -> bool:
+        return self.ours > 0 if self.ratio == "-" else round(self.ratio, 2) > 1
+
+
+def results(known: dict) -> dict[str, Result]:
+    return ({name: Result(title, "instructions", row["ours"], row["stock"], row["ours/stock"])
+             for name, title in KERNEL_ROWS.items() if (row := known["kernel"].get(name))} |
+            {name: Result(row["workload"], row["unit"], *worst_pair(row), row["ratio"]) for name, row in known["layer7"].items()})
+
+
+def readme(known: dict, text: str) -> str:
+    found = results(known)
+    for name, title in HEADLINES.items():
+        text = re.sub(rf"(?m)^\| {re.escape(title)} \|.*?\|.*?\|", f"| {title} | {found[name].ours:,} | {found[name].theirs:,} |", text)
+    return text
 
 
 def _cell(value) -> str:
@@ -71,101 +110,52 @@ def _ratio(value) -> str:
 
 def _table(titles: list[str], rows) -> str:
     lines = [titles, ["---", *["--:"] * (len(titles) - 1)], *rows]
-    return "".join(f"| {' | '.join(map(_cell, line))} |\n" for line in lines)
+    return "\n".join(f"| {' | '.join(map(_cell, line))} |" for line in lines)
 
 
 def page(known: dict) -> str:
-    kernel, layer7, soak = (known.get(name, {}) for name in BENCHMARKS)
-    lost = [f"{name} ({ratio:.2f})" for name, ratio in ratios(known).items() if round(ratio, 2) > 1]
-    days = sorted({row["day"] for rows in (kernel, layer7, soak) for row in rows.values()})
+    found, soak = results(known), known["soak"]
+    days = sorted({row["day"] for name in BENCHMARKS for row in known[name].values()})
 
-    def per_second(prefix: str):
-        return ([name.removeprefix(prefix).partition(",")[0], *(int(round(1e6 / row[proxy], -2)) for proxy in PROXIES)]
-                for name, row in layer7.items() if name.startswith(prefix))
+    def module(prefix: str) -> str:
+        return _table(["instructions", "lvsd's module", "the kernel's", "ratio"],
+                      ([each.title.removeprefix(prefix), *each.cells()] for name, each in found.items()
+                       if name in KERNEL_ROWS and each.title.startswith(prefix)))
 
-    return f"""\
-<!-- `tests/lab bench NAME --record` writes this file. -->
-# Performance
+    def proxy(*prefixes: str) -> str:
+        rows = [row for prefix in prefixes for name, row in known["layer7"].items() if name.startswith(prefix)]
+        columns = [column for column in PROXIES if any(row[column] != "-" for row in rows)]
+        return _table(["", "unit", *columns, "ratio"],
+                      ([row["workload"].removeprefix("whole: "), row["unit"], *(row[column] for column in columns), _ratio(row["ratio"])] for row in rows))
 
-![The cost of lvsd in each workload, as a share of the best peer's]({CHART.name})
+    def total(*prefixes: str) -> int:
+        return sum(row["found"] for name, row in soak.items() if name.startswith(prefixes))
 
-{textwrap.fill(f"A ratio is the cost of lvsd divided by that of the best peer in the same run. lvsd loses in: {'; '.join(lost) or 'no row'}.", 120)}
-
-## Limits
-
-- All traffic stays in one machine. No figure includes a real network card.
-- Instructions are counted in a virtual machine, with those of the kernel. They repeat well, but say nothing of caches.
-- Times come from a shared machine. Their ratios differ between runs, by a factor of two in the worst row. Measure your
-  own machine before you size it.
-- Every proxy has one worker, except in the row with two.
-
-## One core
-
-Requests a second that would use one core fully, computed from the processor time of the proxy's processes. The response
-has 1 KB, and the key is ECDSA P-256. The number after a name is the release of Debian.
-
-{_table(["", *PROXIES], per_second("one core: "))}
-## One and two workers
-
-Requests a second, with TLS and 128 clients, at which the busiest worker would use its core fully. The machine has two cores, and
-the workers share them with the clients and the server. So these rates are computed from processor time, too, and were not reached.
-The workers of lvsd take new connections in turn, and a connection stays with its worker. The row with two differs much between runs.
-
-{_table(["workers", *PROXIES], per_second("workers: "))}
-## IPVS
-
-The instructions for one packet in the director. Unless a row says otherwise, one client has 64 busy flows. That is the best case
-for the fast path of lvsd's module. Flows of many clients collide in its table, and a flow with less than a packet a second does not use it.
-
-{_table(["", "lvsd's module", "the kernel's", "ratio"],
-        ([KERNEL_ROWS[name], row["ours"], row["stock"], _ratio(row["ours/stock"])] for name, row in kernel.items()))}
-## The HTTP proxy
-
-Less is better in every row. A browser's request has 15 headers and 1.5 KB of cookies. `tests/bench/layer7.py` describes the
-workloads, and `tests/bench/_layer7_peers.py` the tuning of the peers.
-
-{_table(["", "unit", *PROXIES, "ratio"],
-        ([row["workload"], row["unit"], *(row[proxy] for proxy in PROXIES), _ratio(row["ratio"])] for row in layer7.values()))}
-## The soak
-
-Two directors run under systemd with our module, in one emulated machine. Every few seconds something happens. The clients wait
-30 s for a response, and only UDP asks again. `tests/labkit/soak` has the rules.
-
-- An upgrade installs new files of the same version. The directors share a kernel, so a power cut replaces a network namespace.
-- The last quarter replaces no process, because a new process would hide the leaks of the old one.
-- A client does not know the server of a failed request. So the death of a server excuses every request that is in flight then.
-- A proxy is lost when it is killed, or when the master loses its power or a cable.
-- With direct routing, a killed server refuses requests until its check has failed. Its reset goes straight to the client, so
-  the director cannot try another server.
-- All requests are GETs. A POST can also fail on [an idle connection to a server without power](layer7.md#limits).
-- The goal for memory allows a fifth more, because lvsd keeps its last 8,192 events. `tests/netns/daemon/test_memory.py` shows
-  that 2,000 changes add less than 3 % after those.
-- The request without an excuse reached a master that had just lost its cable to the servers, and got "No route to host".
-  The backup took over 1.6 s after the loss, with adverts once a second.
-
-{_table(["", "found", "goal"], ([name, row["found"], {True: "met", False: "**missed**", "-": ""}[row["met"]]] for name, row in soak.items()))}
-## Repeat it
-
-    tests/lab bench kernel --record
-    tests/lab bench layer7 --record
-    tests/lab bench soak --record
-
-Without `--record` they only print. `tests/lab demo` measures failovers. These figures are from {" to ".join(dict.fromkeys((days[0], days[-1])))}.
-
-""" + "".join(f"- {name}: {version}\n" for name, version in known["versions"].items())
+    return TEMPLATE.read_text().format(
+        summary=_table(["less is better", "lvsd", "the best peer", "ratio"], ([title, *found[name].cells()] for name, title in HEADLINES.items())),
+        connections=module("whole: "), busy=module("busy: "), packets=module("packet: "),
+        visits=proxy("whole"), requests=proxy("browser", "small"), haproxy=proxy("p99"),
+        others=proxy("gRPC", "bulk", "far", "memory", "certificates", "burst", "workers", "late"),
+        losses=_table(["", "unit", "lvsd", "the best peer", "ratio"], ([each.title, each.unit, *each.cells()] for each in found.values() if each.is_lost())),
+        minutes=total("seconds") // 60, events=total("events"), failovers=total("failovers"), sessions=total("IPVS sessions"),
+        broken=total("sessions broken without"), requests_sent=total("responses", "requests failed"), failed=total("requests failed"),
+        missed=total("requests failed refused", "requests failed without"),
+        soak=_table(["", "found", "goal"], ([name, row["found"], {True: "met", False: "**missed**", "-": ""}[row["met"]]] for name, row in soak.items())),
+        days=" to ".join(dict.fromkeys((days[0], days[-1]))), versions="\n".join(f"- {name}: {version}" for name, version in known["versions"].items()))
 
 
 def chart(known: dict) -> str:
-    """SVG with a bar for each ratio."""
-    bars, left, longest = ratios(known), 330, 420  # pixels
+    """SVG with a bar for each whole workload."""
+    bars = {each.title.removeprefix("whole: "): each.ratio for each in results(known).values() if each.title.startswith("whole")}
+    left, longest = 290, 420  # pixels
     unit = int(longest / max(1, *bars.values()))  # the pixels of the ratio 1
-    width, height = left + longest + 50, 45 + 20 * len(bars)
+    width, height = left + longest + 110, 45 + 20 * len(bars)
     out = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" font-family="sans-serif" font-size="13">',
            '<rect width="100%" height="100%" fill="#fff"/>',
            f'<text x="{left + unit}" y="18" text-anchor="middle">the best peer; shorter is better</text>',
            f'<path d="M{left + unit} 24V{height - 10}" stroke="#888"/>']
     for number, (name, ratio) in enumerate(bars.items()):
-        top, length = 30 + 20 * number, round(unit * max(ratio, 0))
+        top, length = 30 + 20 * number, round(unit * ratio)
         out += [f'<text x="{left - 8}" y="{top + 12}" text-anchor="end">{escape(name)}</text>',
                 f'<rect x="{left}" y="{top}" width="{length}" height="15" fill="{"#c8442f" if round(ratio, 2) > 1 else "#2f7fc8"}"/>',
                 f'<text x="{left + length + 5}" y="{top + 12}">{ratio:.2f}</text>']

@@ -16,29 +16,43 @@ def test_the_page_and_the_chart_are_made_from_the_record():
     assert performance.CHART.read_text() == performance.chart(KNOWN)
 
 
-def test_a_lost_row_is_named_at_the_top():
-    name = "browser: HTTP/1.1"
-    page = performance.page(KNOWN | {"layer7": {name: KNOWN["layer7"][name] | {"ratio": 1.25}}})
-    assert f"{name} (1.25)" in " ".join(page.partition("## Limits")[0].split()) and "**1.25**" in page
+def section(page: str, title: str) -> str:
+    return page.split(f"\n## {title}\n")[1].partition("\n## ")[0]
+
+
+def test_a_lost_row_is_among_the_losses():
+    def losses(ratio: float) -> str:
+        rows = KNOWN["layer7"] | {performance.VISIT: KNOWN["layer7"][performance.VISIT] | {"ratio": ratio}}
+        return section(performance.page(KNOWN | {"layer7": rows}), "Where lvsd loses")
+
+    assert performance.VISIT in losses(7.25) and "**7.25**" in losses(7.25)
+    assert performance.VISIT not in losses(0.9)
+
+
+def test_the_release_on_which_lvsd_compares_worse_counts():
+    assert performance.worst_pair(dict(zip(performance.PROXIES, (10, 20, 12, 9, 8, 30)))) == (9, 8)
+    assert performance.worst_pair({"lvsd/12": 1, "HAProxy/12": 2, "nginx/12": "-"}) == (1, 2)
+
+
+def test_no_cost_is_negative():
+    assert [each for each in performance.results(KNOWN).values() if min(each.ours, each.theirs) < 0] == []
 
 
 def test_the_readme_has_the_recorded_figures():
-    readme = (ROOT / "README.md").read_text().replace("**", "")
-    packet = KNOWN["kernel"]["established NAT/tcp4"]
-    assert f"| {packet['ours']:,} | {packet['stock']:,} |" in readme
-    for name in ("browser: HTTP/1.1 with TLS", "memory: an idle HTTP/2 connection"):
-        ours, *theirs = (KNOWN["layer7"][name][proxy] for proxy in performance.PROXIES)
-        assert f"| {ours:,} | {min(theirs):,} |" in readme
+    readme, found = performance.README.read_text().replace("**", ""), performance.results(KNOWN)
+    for name, title in performance.HEADLINES.items():
+        assert f"| {title} | {found[name].ours:,} | {found[name].theirs:,} |" in readme
     drawn = ElementTree.parse(ROOT / "etc/doc/demo.svg").iter("{http://www.w3.org/2000/svg}text")
     row = rows("\n".join("".join(line.itertext()).rstrip() for line in drawn))["the master loses power"]
     assert f"| {sum(row[1:3])} of 10 | {sum(row[5:7])} of 10 |" in readme
 
 
-def test_the_readme_has_the_result_of_the_soak():
+def test_the_readme_links_to_the_result_of_the_soak():
     def total(*prefixes: str) -> str:
         return f"{sum(row['found'] for name, row in KNOWN['soak'].items() if name.startswith(prefixes)):,}"
 
-    readme = " ".join((ROOT / "README.md").read_text().split())
-    assert total("seconds") == "3,600" and f"an hour with {total('events')} changes and faults" in readme
-    assert f"{total('sessions broken without')} of {total('IPVS sessions')} IPVS sessions" in readme
-    assert f"{total('requests failed refused', 'requests failed without')} of {total('responses', 'requests failed')} requests" in readme
+    assert "performance.md#the-soak" in performance.README.read_text()
+    soak = section(performance.PAGE.read_text(), "The soak")
+    assert total("seconds") == "3,600" and f"{total('events')} changes and faults" in soak
+    assert f"{total('sessions broken without')} of {total('IPVS sessions')} IPVS sessions" in soak
+    assert f"{total('requests failed')} of {total('responses', 'requests failed')} requests" in soak
