@@ -116,6 +116,12 @@ def seen_from(node, address: str, port: int, kind: int = socket.SOCK_STREAM) -> 
         return source_of(session)
 
 
+def page(node, timeout: float) -> str:
+    with node.in_namespace(lambda: socket.create_connection((VIP, 80), timeout)) as session, session.makefile() as response:
+        session.sendall(b"GET / HTTP/1.0\r\n\r\n")
+        return response.read().partition("\n\n")[2]
+
+
 def alerts(director) -> set[str]:
     return {each["kind"] for each in director.status()["daemon"]["concerns"]} - {"alone", "sync-exposed"}
 
@@ -137,14 +143,15 @@ def test_the_five_lines_work_and_nat_says_why_it_does_not(make_cluster):
     director = master(cluster["d1"], five.replace('"fullnat"', '"nat"'))
     director.wait_servers("web", {"10.0.0.11:80": "up", "10.0.0.12:80": "up"})
     for _ in range(3):
-        assert cluster["c1"].run(["curl", "-sm", "0.5", f"http://{VIP}/"], check=False).returncode == 28
+        with pytest.raises(TimeoutError):
+            page(cluster["c1"], 0.5)
     wait_for(lambda: 'set forward = "fullnat"' in director.screen(), 10, "status names full NAT")
     assert "fullnat" in lvsctl_of(director)[1]("doctor").stdout
 
     director.accept(five)
     if not is_ours():  # earlier requests would fail, and raise the alert again
         wait_for(lambda: "masquerade" in cluster["d1"].run(["nft", "list", "ruleset"]).stdout, 60, "nft has run", 1)
-    wait_for(lambda: cluster["c1"].run(["curl", "-sm", "2", f"http://{VIP}/"]).stdout in ("s1\n", "s2\n"), 20, "a server answers")
+    wait_for(lambda: page(cluster["c1"], 2) in ("s1\n", "s2\n"), 20, "a server answers")
     wait_for(lambda: not alerts(director), 20, "no alert")
     assert "connections will not survive a failover" in director.screen()
     assert "full NAT: from 10.0.0.2;" in director.screen("web")
@@ -289,5 +296,5 @@ def test_the_directors_are_servers_themselves(make_cluster, serve):
                          f"the backup knows the connection of {client} to port {port}")
                 assert source_of(session), (client, port)
     with connect(cluster["c1"], VIP, 2):
-        wait_for(lambda: first.status()["services"][1]["active_connections"] and "standby, ready" in first.screen(), 20, "d2 is ready")
+        wait_for(lambda: first.status()["services"][1]["active_connections"] and "backup, ready" in first.screen(), 20, "d2 is ready")
         assert ("connections of other can break" in lvsctl_of(first)[1]("switchover").stderr) != is_ours()

@@ -51,7 +51,7 @@ def test_retry_false_lets_the_refusal_through(cluster):
 
 @pytest.mark.short
 def test_lvsd_tells_when_the_table_is_full(cluster):
-    director = stock.start_lvsd(cluster, stock.tcp("rr", ""), SELDOM)
+    director = stock.start_lvsd(cluster, stock.tcp("rr", ""), 'interval = "1h", timeout = "30s"')
     cluster["d1"].sysctl({"net.ipv4.vs.conn_max": 2})
     with pytest.raises(TimeoutError):
         cluster["c1"].in_namespace(lambda: [socket.create_connection((stock.VIP, stock.PORT), 3) for _ in range(500)])

@@ -60,7 +60,7 @@ def test_connections_survive_a_failover_after_a_new_key_and_a_drain_holds(make_c
 def test_unicast_with_the_key_of_the_cluster(make_cluster, tmp_path):
     cluster = make_cluster(topology.dr(directors=2, servers=2))
     (tmp_path / "key").write_text("0123456789abcdef" * 2)
-    more = f'[cluster]\nkey_file = "{tmp_path}/key"\n'
+    more = f'restart_lease = "60s"\n[cluster]\nkey_file = "{tmp_path}/key"\n'
     first, second = (Director(cluster[name], config(cluster, priority, more)).start() for name, priority in (("d1", 150), ("d2", 100)))
     with closing(cluster["d1"].in_namespace(Peers)) as peers, cluster["s1"].in_namespace(lambda: socket.create_server(("", 80))), \
             cluster["s2"].in_namespace(lambda: socket.create_server(("", 80))):
