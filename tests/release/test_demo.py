@@ -24,8 +24,18 @@ def rows(text: str) -> dict[str, list[int]]:
     return {what: list(map(int, numbers.split())) for what, numbers in re.findall(r"^([a-z][a-z ]*?)((?: +\d+){8})$", text, re.M)}
 
 
+def test_the_story_begins_with_the_master_and_lvsd_keeps_its_promises():
+    done = demo()
+    assert done.returncode == 0, done.stderr
+    headings = re.findall(r"^\d/8  (.*)", done.stdout, re.M)
+    assert len(headings) == 8 and headings[0] == "The master, d1, loses power."
+    assert "lvsd has kept all 8 promises" in done.stdout and "For comparison" not in done.stdout
+    lines = done.stdout.splitlines()
+    assert len(lines) <= 80 and max(map(len, lines)) <= 80 and "\x1b" not in done.stdout
+
+
 def test_lvsd_keeps_its_promises_beside_haproxy(tmp_path):
-    done = demo("--picture", tmp_path / "demo.svg")
+    done = demo("--compare", "--picture", tmp_path / "demo.svg")
     assert done.returncode == 0, done.stderr
     screen = done.stdout[done.stdout.rindex("lvsd with its own IPVS module"):].splitlines()
     assert len(screen) <= 24 and max(map(len, screen)) <= 80

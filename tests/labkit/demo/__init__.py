@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""`lab demo`: a cluster loses servers and a director, and goes on.
+"""`lab demo`: a cluster loses a director and servers, and goes on.
 
     __init__.py   the host's part: build, boot a machine, run the rest of this package in it
     __main__.py   the machine's part: build the cluster, tell the story, sum up
@@ -14,7 +14,8 @@
 import sys
 from pathlib import Path
 
-from .. import build, packages
+from .. import build, layer, preflight
+from ..child import side_by_side
 from ..machine import vm
 from ..paths import TESTS
 from ..say import LabError, say
@@ -22,7 +23,7 @@ from ..say import LabError, say
 TIMEOUT = 1200.0
 
 
-def run(kernel: str, ipvs: str, forward: str | None, icount: bool, keep: bool, picture: Path | None) -> int:
+def run(kernel: str, ipvs: str, forward: str | None, icount: bool, keep: bool, compare: bool, picture: Path | None) -> int:
     terminal = sys.stdin.isatty() and sys.stdout.isatty()
     if keep and not terminal:
         raise LabError("--keep leaves you in a shell and so needs a terminal")
@@ -30,11 +31,18 @@ def run(kernel: str, ipvs: str, forward: str | None, icount: bool, keep: bool, p
         raise LabError("with the kernel's module, connections of full NAT do not survive a failover; use --forward dr or nat")
     if picture and not picture.parent.is_dir():
         raise LabError(f"--picture: there is no directory {picture.parent}")
-    packages.ensure("build", "vm", "cluster", "demo")
-    build.build("release", *build.WHAT_RUNS)
+    preset = "release" if compare else "dev"
+    build.use(preset)
+    preflight.begin([preset], ["vm", "cluster", "module"], seconds=150 if compare else 60)
+
+    def prepare() -> None:
+        layer.ensure("ipvs", "demo", *(["demo-peers"] if compare else []))
+        vm.prepare(kernel, ipvs)
+
+    side_by_side(lambda: build.build(preset, *build.WHAT_RUNS), prepare)
     say(f"booting the cluster in a virtual machine (Linux {kernel}, {ipvs} IPVS)")
     options = vm.Options(kernel=kernel, ipvs=ipvs, terminal=terminal, icount=icount, timeout=TIMEOUT if not keep else 1e8,
                          shared=[picture.resolve().parent] if picture else [])
     return vm.run(options, ["/usr/bin/python3", str(TESTS / "labkit/demo/__main__.py"), ipvs,
                             forward or ("fullnat" if ipvs == "bundled" else "dr"), str(picture.resolve()) if picture else "",
-                            *(["--keep"] if keep else [])])
+                            *(["--keep"] if keep else []), *(["--compare"] if compare else [])])

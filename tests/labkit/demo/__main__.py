@@ -12,13 +12,22 @@ from labkit.cluster import Cluster  # noqa: E402
 from labkit.demo import summary  # noqa: E402
 from labkit.demo.directors import Haproxy, Keepalived, Lvsd  # noqa: E402
 from labkit.demo.display import Display  # noqa: E402
-from labkit.demo.story import CheckedStory, Story  # noqa: E402
+from labkit.demo.story import OF_MASTER, RATE, CheckedStory, Story  # noqa: E402
 from labkit.demo.streams import EACH  # noqa: E402
-from labkit.waiting import NotInTime  # noqa: E402
 
 # For each forwarding method: its name, the network, and the peer that does the same job.
 METHODS = {"fullnat": ("full NAT, unchanged servers", topology.one_armed, Haproxy),
            "dr": ("direct routing", topology.dr, Keepalived), "nat": ("NAT", topology.nat, Keepalived)}
+
+OPENING = f"""
+                                 +-- d1, master --+     +-- s1
+  client --> virtual address ----+                +-----+-- s2
+                                 +-- d2, backup --+     +-- s3
+
+Two directors run lvsd in front of three web servers. The client sends {RATE}
+requests a second, and has {EACH} downloads and {EACH} Redis sessions open on s1.
+We start them, break one thing after another, and see what the client notices."""
+IF_BUSY = "\nThe demo measures real time. If this computer is busy, try it with --icount."
 
 
 @contextmanager
@@ -27,43 +36,54 @@ def _story(telling, kind, forward: str):
         story = telling(cluster, kind, forward, Display(sys.stdout.isatty()))
         try:
             yield story
-        except NotInTime as late:
+        except (AssertionError, OSError, subprocess.SubprocessError) as error:
             story.display.end()
-            print(f"\nFAILED: {late}\n\n{cluster.logs()}", flush=True)
+            print(f"\nFAILED: {error}\n\n{cluster.logs()}\n{IF_BUSY}", flush=True)
             raise SystemExit(1) from None
         finally:
             story.stop()
 
 
-def _sum_up(ours: CheckedStory, ipvs: str, peer: Story | None = None, versions: str = "") -> list[summary.Line]:
+def _sum_up(ours: CheckedStory, ipvs: str, picture: str, peer: Story | None = None, versions: str = "") -> None:
     module = "its own" if ipvs == "bundled" else "the kernel's"
     setting = (f"lvsd with {module} IPVS module ({METHODS[ours.master.forward][0]}){versions and ' beside ' + versions}. "
-               f"Each event meets {ours.load.rate} requests a second, {EACH} downloads and {EACH} Redis sessions.")
+               f"Each event meets {RATE} requests a second, {EACH} downloads and {EACH} Redis sessions.")
     stories = [story for story in (ours, peer) if story]
     notes = [story.master.why_broken for story in stories if story.streams.broken()]
-    if any(failure.accepted for failure in ours.load.failures):
+    if any(trial.requests for trial in ours.trials[:OF_MASTER]):
+        notes.append("A takeover resets a connection that is too new for the other director to know.")
+    if any(trial.requests for trial in ours.trials[OF_MASTER:]):
         notes.append("IPVS cannot repeat a request that a dying server has accepted.")
     screen = summary.lines(setting, {story.master.name: story.trials for story in stories}, notes, ours.checks)
     print("\n" + summary.text(screen, sys.stdout.isatty()), flush=True)
-    return screen
+    if picture:
+        Path(picture).write_text(summary.picture(screen))
 
 
-def main(ipvs: str, forward: str, picture: str, keep: bool) -> int:
+def main(ipvs: str, forward: str, picture: str, *flags: str) -> int:
+    print(OPENING, flush=True)
+    peer, versions = None, ""
     with _story(CheckedStory, Lvsd, forward) as ours:
         ours.tell()
-        if keep:
+        if "--keep" in flags:
             ours.watcher.stop()
-            _sum_up(ours, ipvs)
+            _sum_up(ours, ipvs, picture)
             _shell(ours.cluster)
-    if not keep:
-        print("\nFor comparison, the same happens to the usual programs.\n", flush=True)
-        with _story(Story, METHODS[forward][2], forward) as peer:
-            peer.tell(ours.load.rate)
+    if "--compare" in flags:
+        kind = METHODS[forward][2]
+        print(f"\nFor comparison, the same happens to {kind.name}.", flush=True)
+        with _story(Story, kind, forward) as peer:
+            peer.tell()
             versions = peer.master.versions()
-        screen = _sum_up(ours, ipvs, peer, versions)
-        if picture:
-            Path(picture).write_text(summary.picture(screen))
-    return 0 if all(check.good for check in ours.checks) else 1
+    if "--keep" not in flags:
+        _sum_up(ours, ipvs, picture, peer, versions)
+    if not all(check.good for check in ours.checks):
+        print(IF_BUSY)
+        return 1
+    if not flags:
+        print("\nNext: --keep leaves you a shell in this cluster, and --compare does the same\n"
+              f"to {METHODS[forward][2].name}.")
+    return 0
 
 
 def _shell(cluster: Cluster) -> None:
@@ -81,4 +101,4 @@ def _shell(cluster: Cluster) -> None:
 
 
 if __name__ == "__main__":
-    sys.exit(main(*sys.argv[1:4], "--keep" in sys.argv[4:]))
+    sys.exit(main(*sys.argv[1:]))

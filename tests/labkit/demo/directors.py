@@ -27,8 +27,6 @@ PORT = 80
 STEADY = "s1"  # has the downloads and the database, and never fails
 LASTING = {"files": streams.PORT, "database": streams.DATABASE_PORT}
 
-# Object, interface and method of lvsd/dbus/api.md.
-
 
 @dataclass(frozen=True)
 class View:
@@ -50,6 +48,23 @@ class Director:
         self.steady = cluster[STEADY].address()
         self.by_address = {f"{server.address()}:{PORT}": server.name for server in cluster.with_role(SERVER)}
         self.weight = 1  # all web servers have it; a reload changes it
+
+    def is_synchronised(self, ports: set[int]) -> bool:
+        """Whether IPVS here has the connections from these ports of the client."""
+        return ports <= {int(row[2], 16) for row in self._ipvs_rows("ip_vs_conn") if "ESTABLISHED" in row}
+
+    def weight_of(self, server: str) -> int:
+        """In the kernel's table; 0 if the web server is not there."""
+        address = f"{socket.inet_aton(self.cluster[server].address()).hex().upper()}:{PORT:04X}"
+        return sum(int(row[3]) for row in self._ipvs_rows("ip_vs") if row[1] == address)
+
+    def connection_counts(self) -> dict[str, int]:
+        """How many connections IPVS has given each web server."""
+        rows = map(str.split, self.node.run(["ipvsadm", "-Ln", "--exact", "--stats"]).stdout.splitlines())
+        return {self.by_address[row[1]]: int(row[2]) for row in rows if row[1] in self.by_address}
+
+    def _ipvs_rows(self, name: str) -> list[list[str]]:
+        return [line.split() for line in self.node.in_namespace(Path("/proc/thread-self/net", name).read_text).splitlines()]
 
     def _write(self, name: str, text: str) -> Path:
         (self.node.directory / name).write_text(text)
@@ -256,6 +271,9 @@ class Haproxy(Keepalived):
     def versions(self) -> str:
         return f"{super().versions()} with {self._version('haproxy')}"
 
+    def is_synchronised(self, ports: set[int]) -> bool:
+        return True  # it has nothing to wait for
+
     def _config(self) -> str:
         """track_process gets no events in a network namespace. A file is as fast: a unit's ExecStopPost can write it."""
         return (f"vrrp_track_file balancer {{\n  file {self.node.directory}/gone\n  weight 0\n}}\n" +
@@ -332,7 +350,7 @@ listen web
 class Watcher:
     """Asks all directors for their state a few times a second, in a thread: asking costs time under emulation."""
 
-    PERIOD_S = 0.2
+    PERIOD_S = 0.3
 
     def __init__(self, directors):
         self.directors = directors

@@ -29,15 +29,13 @@ class Failure:
 class Load:
     TIMEOUT_S = 5.0  # as patient as people and programs are
 
-    def __init__(self, node, address: str, rate: int, under_way: int = 0):
-        """`under_way`: requests that may wait for their answers; 0: as many as come until the first has timed out."""
-        self.rate = rate
-        under_way = under_way or int(rate * self.TIMEOUT_S) + rate
+    def __init__(self, node, address: str, rate: int):
+        under_way = int(rate * self.TIMEOUT_S) + rate  # as many as come until the first has timed out
         self.process = node.start("load", ["lab-load", "http", "--to", address, "--rate", rate, "--timeout",
                                            f"{self.TIMEOUT_S:g}s", "--report", "100ms", "--concurrency", under_way])
         self.intervals: list[Interval] = []
         self.failures: list[Failure] = []
-        self.summary: dict = {}
+        self.ended_to = 0.0  # all requests that began earlier have ended
         self._file = open(self.process.log, errors="replace")
         self._rest = ""
 
@@ -46,11 +44,10 @@ class Load:
         *lines, self._rest = (self._rest + self._file.read()).split("\n")
         for line in lines:
             report = json.loads(line)
-            if report.get("summary"):
-                self.summary = report
-            elif report.get("event") == "failed":
+            if report.get("event") == "failed":
                 self.failures.append(Failure(report["t"], report["why"], report["accepted"]))
-            else:
+            elif not report.get("summary"):
+                self.ended_to = report["ended_to"]
                 self.intervals.append(Interval(report["t"], report["sent"], report["ok"], report["failed"],
                                                report["gap_ms"], report["gap_at"], report["servers"]))
 

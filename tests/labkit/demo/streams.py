@@ -23,6 +23,7 @@ class Stream:
     """The client's end."""
 
     socket: socket.socket
+    port: int
     key: bytes  # the counter that a session increments in Redis; a download has none
     moved: float  # when the last byte came
     received: int = 0  # bytes of a download, replies of a session
@@ -60,6 +61,10 @@ class Streams:
 
     def broken(self) -> list[Stream]:
         return [stream for stream in self.streams if stream.broken]
+
+    def ports(self) -> set[int]:
+        """The client's ports of the connections that work."""
+        return {stream.port for stream in self._working()}
 
     def are_decided(self, since: float) -> bool:
         """Every connection has carried data after this time, or is broken."""
@@ -126,7 +131,7 @@ class Streams:
         one.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
         for option, value in ((socket.TCP_KEEPIDLE, PROBE_S), (socket.TCP_KEEPINTVL, 1), (socket.TCP_KEEPCNT, 100)):
             one.setsockopt(socket.IPPROTO_TCP, option, value)
-        stream = Stream(one, b"counter%d" % len(self.streams) if is_session else b"", time.time())
+        stream = Stream(one, one.getsockname()[1], b"counter%d" % len(self.streams) if is_session else b"", time.time())
         self._watch(one, lambda _: self._receive(stream))
         if not is_session:
             one.send(b"d")

@@ -5,9 +5,8 @@ import textwrap
 from dataclasses import dataclass
 from xml.sax.saxutils import escape
 
-from .display import BOLD, GREEN, PLAIN, RED
+from .display import BOLD, GREEN, PLAIN, RED, WIDTH
 
-WIDTH = 80
 LABEL, CELL = 35, 22  # columns
 COLOURS = {"": "#c9d1d9", BOLD: "#ffffff", GREEN: "#7ee787", RED: "#ff7b72"}
 
@@ -23,6 +22,14 @@ class Trial:
     downloads: int  # that broke
     sessions: int  # that broke
     pause_ms: float  # the longest time without a response
+
+    def is_harmless(self) -> bool:
+        return not (self.requests or self.downloads or self.sessions)
+
+    def in_words(self) -> str:
+        cost = ("No request failed, no connection broke." if self.is_harmless() else
+                f"Failed requests: {self.requests}. Broken connections: {self.downloads + self.sessions}.")
+        return f"{cost} Longest pause: {self.pause_ms:.0f} ms."
 
 
 @dataclass(frozen=True)

@@ -65,7 +65,7 @@ private:
             if (token != kReportToken)
                 advance(static_cast<std::size_t>(token));
             else if (read_timer(timer) > 0)
-                report_.print_interval(now());
+                report_.print_interval(now(), deadlines_.empty() ? now() : deadlines_.front().at - arguments_.timeout);
         }
         expire();
     }

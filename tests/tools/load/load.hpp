@@ -81,7 +81,8 @@ public:
     // `accepted`: the server had accepted the connection.
     void on_failed(Nanoseconds at, const char* why, bool accepted);
 
-    void print_interval(Nanoseconds at);
+    // All requests that began before `ended_to` have ended.
+    void print_interval(Nanoseconds at, Nanoseconds ended_to);
     void print_summary(Nanoseconds at);
 
 private:

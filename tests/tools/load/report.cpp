@@ -57,13 +57,13 @@ void Report::print_counts(const Counts& counts) {
 }
 
 // A gap that is still open counts in every interval it touches.
-void Report::print_interval(Nanoseconds at) {
+void Report::print_interval(Nanoseconds at, Nanoseconds ended_to) {
     if (at - last_ok_ > interval_.gap) {
         interval_.gap = at - last_ok_;
         interval_.gap_from = last_ok_;
     }
     add(total_, interval_);
-    printf("{\"t\": %.6f, ", wall(at));
+    printf("{\"t\": %.6f, \"ended_to\": %.6f, ", wall(at), wall(ended_to));
     print_counts(interval_);
     printf("}\n");
     fflush(stdout);
