@@ -230,7 +230,7 @@ void Director::reply_when_arrived(Time now, const Request& request, const std::v
         return reply_when_stored(now, request.id, override_answer(servers, true), override_answer(servers, false));
     ++sources_.commands;
     waiting_.push_back(
-        {request.id, now + 1s,
+        {request.id, now + kStoreTimeout,
          AwaitArrival{cluster::Topic::overrides, replica_.overrides().version(), override_answer(servers, true).text}});
 }
 

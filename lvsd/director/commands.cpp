@@ -126,9 +126,8 @@ void Director::command_member(Time now, const Request& request, const Observed& 
 // ---- replies ----------------------------------------------------------------------------------------------
 
 void Director::reply_when_stored(Time now, RequestId id, dbus::Answer stored, dbus::Answer not_stored) {
-    constexpr Duration kPatience = std::chrono::seconds(1);
     ++sources_.commands;
-    unstored_.push_back({id, std::move(stored), std::move(not_stored), now + kPatience});
+    unstored_.push_back({id, std::move(stored), std::move(not_stored), now + kStoreTimeout});
 }
 
 void Director::send_replies(Time now) {

@@ -134,7 +134,8 @@ void Channel::tick(Time now, Effects& out) {
     if (new_key_ticks_ != 0) --new_key_ticks_;
     for (auto& known : known_) {
         auto& member = known.member;
-        if (member.state == PeerState::present && now - member.heard > kSilence) {
+        // Silence counts until the tick was due. If this director has paused, the other one may have paused with it.
+        if (member.state == PeerState::present && next_ - member.heard > kSilence) {
             member.state = PeerState::gone;
             member.since = now;
             out.notices.push_back({Notice::Kind::gone, member});

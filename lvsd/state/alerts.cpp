@@ -75,8 +75,7 @@ DriverAlert alert_for(DriverFailure::Job job) {
             return {kDriver, "the data connections of an FTP service fail",
                     "modprobe ip_vs_ftp; cat /proc/net/ip_vs_app"};
         case Job::reset:
-            return {kDriver, "some idle clients of a removed server got no reset",
-                    "lvsctl reload  # ends this alert"};
+            return {kDriver, "some idle clients of a removed server got no reset", "lvsctl reload  # ends this alert"};
         case Job::warden:
             return {kDriver, "no warden would stand in for lvsd after a restart or a crash",
                     "journalctl -u lvsd -p warning -n 20"};

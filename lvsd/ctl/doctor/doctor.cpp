@@ -60,8 +60,7 @@ private:
                 fmt::format("lvsd --check --config {}", file.path));
         for (const auto& warning : file.warnings)
             add(warning.message, warning.place,
-                warning.command.empty() ? fmt::format("edit {}, then: lvsctl apply", file.path)
-                                        : warning.command);
+                warning.command.empty() ? fmt::format("edit {}, then: lvsctl apply", file.path) : warning.command);
     }
 
     [[nodiscard]] bool is_reported(const Alert& alert) const {

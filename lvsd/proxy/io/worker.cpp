@@ -61,8 +61,10 @@ void Worker::poll() {
                                  : balancer.has_queue() || !undialled_.empty() ? 1
                                  : balancer.tcp_clients() != 0                 ? kDeadlinePollMs
                                                                                : 1000;
-    const int count = epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()),
-                                 static_cast<int>(std::clamp<std::int64_t>(wait, 0, longest)));
+    // SIGCONT interrupts the call. Data that arrived during the stop must be read before a timeout is judged.
+    const auto count =
+        static_cast<int>(TEMP_FAILURE_RETRY(epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()),
+                                                       static_cast<int>(std::clamp<std::int64_t>(wait, 0, longest)))));
     now_ = monotonic_now();
     balancer.set_time(now_);
     balancer.apply_deadlines();

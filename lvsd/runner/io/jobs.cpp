@@ -244,6 +244,11 @@ void Jobs::report(Job& job, CommandEnd::How how, int number, Time now) {
     ended_(job.id, job.end);
 }
 
+void Jobs::on_pause(Time begin, Time end) {
+    for (const auto& [pid, job] : jobs_)
+        job->deadline += end - std::max(begin, job->started);
+}
+
 void Jobs::on_deadlines(Time now) {
     for (const auto& [pid, job] : jobs_) {
         if (now < job->deadline || job->is_reported) continue;

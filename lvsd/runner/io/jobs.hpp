@@ -29,6 +29,8 @@ public:
     void kill(std::uint32_t job);
     // Reads the output of the programs, and reaps the programs that have ended.
     void update(Time now);
+    // The time between these two does not count for any deadline.
+    void on_pause(Time begin, Time end);
     void on_deadlines(Time now);
     [[nodiscard]] std::optional<Time> next_deadline() const;
     [[nodiscard]] std::size_t running() const { return jobs_.size(); }

@@ -29,6 +29,9 @@ using namespace lvs::runner;
 constexpr int kLink = 3;
 constexpr Duration kHeartbeatInterval = std::chrono::seconds(1);
 constexpr int kUnfinishedPauseMs = 20;  // between two reads of a file that is being written
+// While programs run, the loop turns at least this often. If a turn takes much longer, the host stood still or was
+// overloaded. That is not the fault of the programs.
+constexpr std::chrono::milliseconds kTurn{100};
 constexpr std::uint64_t kLinkTag = 1;
 constexpr std::uint64_t kFilesTag = 2;
 constexpr std::size_t kMaxMessage = std::size_t{96} * 1024;
@@ -50,9 +53,11 @@ public:
     }
 
     void run() {
-        while (!is_over_) {
+        for (auto last = monotonic_now(); !is_over_;) {
             poll();
             const auto now = monotonic_now();
+            if (now - last > 2 * kTurn) jobs_->on_pause(last + kTurn, now);
+            last = now;
             jobs_->on_deadlines(now);
             jobs_->update(now);
             if (now >= next_heartbeat_) beat(now);
@@ -67,7 +72,9 @@ private:
     }
 
     void poll() {
-        const auto longest = files_.read_unfinished() ? kUnfinishedPauseMs : 1000;
+        const auto longest = files_.read_unfinished() ? kUnfinishedPauseMs
+                             : jobs_->running() != 0  ? kTurn.count()
+                                                      : 1000;
         const auto next = std::min(next_heartbeat_, jobs_->next_deadline().value_or(next_heartbeat_));
         const auto wait = std::chrono::ceil<std::chrono::milliseconds>(next - monotonic_now()).count();
         std::array<epoll_event, 64> events;
