@@ -8,6 +8,7 @@ import json
 import os
 import re
 import shutil
+import socket
 import tempfile
 from pathlib import Path
 
@@ -32,6 +33,20 @@ def _for_director(text: str, kind: str, node) -> str:
 
 def _urgent(bfd_ms: int) -> list[str]:
     return ["chrt", "--fifo", "10"] if bfd_ms < PATIENT_BFD else []
+
+
+def ask_frr(directory: Path, daemon: str, what: str):
+    """`show WHAT json`; empty while the daemon does not answer. vtysh takes too long to start for a poll."""
+    with socket.socket(socket.AF_UNIX) as vty:
+        if vty.connect_ex(str(directory / f"{daemon}.vty")) != 0:
+            return {}
+        vty.settimeout(60)
+        for command in ("enable", f"show {what} json"):
+            vty.sendall(f"{command}\0".encode())
+            answer = b""
+            while answer[-4:-1] != bytes(3) and (more := vty.recv(65536)):  # three zeros and the status end it
+                answer += more
+    return json.loads(answer[:-4]) if answer.endswith(bytes(4)) else {}
 
 
 class Frr:
@@ -60,8 +75,7 @@ class Frr:
                                "-i", d / f"{name}.pid", "--vty_socket", d, "-P", "0", *more])
 
     def show(self, daemon: str, what: str):
-        shown = self.node.run(["vtysh", "--vty_socket", self.directory, "-d", daemon, "-c", f"show {what} json"], check=False)
-        return json.loads(shown.stdout) if shown.returncode == 0 else {}
+        return ask_frr(self.directory, daemon, what)
 
     def paths(self, address: str) -> dict:
         """BGP's routes to the address: the local preference by director."""
@@ -84,7 +98,8 @@ def start_on_director(node, kind: str, router: str, bfd_ms: int = PATIENT_BFD) -
     else:
         lvsd = shutil.copy(shutil.which("lvsd"), node.directory)  # where ExaBGP's user, nobody, reaches it
         file.write_text(config.replace("/usr/sbin/lvsd", lvsd))
-        node.start(kind, ["exabgp", file], env=dict(os.environ, exabgp_api_cli="false", exabgp_daemon_user="nobody"))
+        exabgp = shutil.which("python3-exabgp") or "exabgp"  # an unpacked package lacks the link with the short name
+        node.start(kind, [exabgp, file], env=dict(os.environ, exabgp_api_cli="false", exabgp_daemon_user="nobody"))
 
 
 def start_on_router(node, address: str, directors: dict, bfd_ms: int = PATIENT_BFD) -> Frr:

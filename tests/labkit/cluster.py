@@ -23,7 +23,7 @@ import struct
 import subprocess
 import tempfile
 import threading
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext, suppress
 from pathlib import Path
 
 from .say import LabError
@@ -34,6 +34,10 @@ NETNS = Path("/run/netns")
 PREFIX = "lvsdlab"
 CLONE_NEWNET = 0x40000000
 SIOCGIFFLAGS, IFF_UP, IFF_RUNNING = 0x8913, 0x1, 0x40
+RTM_NEWADDR, RTM_GETADDR, NLM_F_DUMP_REQUEST, IFA_ADDRESS, IFA_LOCAL = 20, 22, 0x301, 1, 2
+PATIENCE = 60.0  # seconds
+# VRRP's groups must reach everybody: no snooping; and a port forwards from its first moment.
+ADD_BRIDGE = "link add br0 type bridge stp_state 0 forward_delay 0 mcast_snooping 0"
 
 _numbers = itertools.count(1)
 _libc = ctypes.CDLL(None, use_errno=True)
@@ -89,6 +93,27 @@ def _links_run() -> bool:
     return True
 
 
+def _records(data: bytes, header: str):
+    """The type and the content of each netlink message or attribute."""
+    at = 0
+    while at < len(data):
+        size, kind = struct.unpack_from(header, data, at)
+        yield kind, data[at + struct.calcsize(header):at + size]
+        at += size + -size % 4
+
+
+def _addresses():
+    """Tests poll this. Starting ip(8) each time would keep the processors busy."""
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE) as kernel:
+        kernel.send(struct.pack("IHH16x", 24, RTM_GETADDR, NLM_F_DUMP_REQUEST))
+        while True:
+            for kind, message in _records(kernel.recv(65536), "IH10x"):
+                if kind != RTM_NEWADDR:
+                    return
+                attributes = dict(_records(message[8:], "HH"))
+                yield socket.inet_ntop(message[0], attributes.get(IFA_LOCAL) or attributes[IFA_ADDRESS])
+
+
 class Process:
     """A daemon in a node; its output is in the file `log`."""
 
@@ -107,7 +132,7 @@ class Process:
     def send(self, number: int) -> None:
         self.popen.send_signal(number)
 
-    def stop(self, number: int = signal.SIGTERM, timeout: float = 10.0) -> int:
+    def stop(self, number: int = signal.SIGTERM, timeout: float = PATIENCE) -> int:
         """Sends the signal, waits for the end, and returns the exit status as of Popen.wait()."""
         self.popen.send_signal(number)
         return self.popen.wait(timeout)
@@ -129,7 +154,7 @@ class NodeHandle:
     def address(self, version: int = 4, link: int = 0) -> str:
         return self.spec.address(version, link)
 
-    def run(self, command, check: bool = True, timeout: float = 60.0, **options) -> subprocess.CompletedProcess:
+    def run(self, command, check: bool = True, timeout: float = 240.0, **options) -> subprocess.CompletedProcess:
         stdin = subprocess.DEVNULL if options.get("input") is None else None
         with _visiting(self.namespace):
             done = subprocess.run([str(word) for word in command], text=True, timeout=timeout,
@@ -182,8 +207,8 @@ class NodeHandle:
 
     def addresses(self) -> set[str]:
         """All addresses in the node, without prefix length."""
-        shown = self.run(["ip", "-o", "addr", "show"]).stdout
-        return {line.split()[3].partition("/")[0] for line in shown.splitlines()}
+        with _visiting(self.namespace):
+            return set(_addresses())
 
     def pids(self) -> list[int]:
         return _pids(self.namespace)
@@ -202,6 +227,7 @@ class Cluster:
         self.directory = Path(tempfile.gettempdir()) / self.prefix
         self.nodes = {node.name: NodeHandle(node, f"{self.prefix}-{node.name}", self.directory / node.name)
                       for node in topology.nodes}
+        self._port_indexes = itertools.count(100)
         self._removed = False
 
     def __getitem__(self, name: str) -> NodeHandle:
@@ -240,7 +266,7 @@ class Cluster:
     def plug(self, name: str) -> None:
         """Puts the cables back and waits until the links are running."""
         self._set_ports(name, "master br0 up")
-        wait_for(self._all_links_run, 10.0, f"the links of {name} are running again")
+        wait_for(self._all_links_run, PATIENCE, f"the links of {name} are running again")
 
     def rebuild(self, name: str) -> None:
         """Gives a node a new namespace, as a boot would. Only the MAC addresses stay."""
@@ -249,7 +275,7 @@ class Cluster:
         _ip([f"link del {interface}" for interface, _ in macs], namespace=node.namespace)
         _remove([node.namespace])
         _ip([f"netns add {node.namespace}"])
-        self._add_interfaces(node)
+        self._add_interfaces([node])
         _ip([*(f"link set {interface} address {mac}" for interface, mac in macs), *_address_lines(node.spec)], namespace=node.namespace)
         self.plug(name)
 
@@ -292,15 +318,13 @@ class Cluster:
         for node in self.nodes.values():
             node.directory.mkdir(parents=True)
         _ip([f"netns add {name}" for name in self.namespaces])
-        _ip([line for network in self.topology.networks for line in self._bridge_lines(network)])
-        for node in self.nodes.values():
-            self._add_interfaces(node)
+        self._add_interfaces(self.nodes.values())
         for network in self.topology.networks:
             ports = [f"link set {port} master br0 up" for port in self._ports(network)]
-            _ip(["link set lo up", "link set br0 up", *ports], namespace=self._bridge(network))
+            _ip(["link set lo up", ADD_BRIDGE, "link set br0 up", *ports], namespace=self._bridge(network))
         for node in self.nodes.values():
             _ip(_address_lines(node.spec), namespace=node.namespace)
-        wait_for(self._all_links_run, 10.0, "every interface of the cluster is running")
+        wait_for(self._all_links_run, PATIENCE, "every interface of the cluster is running")
 
     # The kernel switches a fresh link on in its own time and drops what is sent until then.
     def _all_links_run(self) -> bool:
@@ -310,29 +334,21 @@ class Cluster:
         return [f"{node.name}.{index}" for node in self.topology.nodes for index, link in enumerate(node.links)
                 if link.network == network]
 
-    # VRRP's groups must reach everybody: no snooping; and a port forwards from its first moment.
-    def _bridge_lines(self, network: str) -> list[str]:
-        return [f"-n {self._bridge(network)} link add br0 type bridge stp_state 0 forward_delay 0 mcast_snooping 0"]
-
-    def _add_interfaces(self, node: NodeHandle) -> None:
-        node.sysctl({**COMMON_SYSCTLS, **node.spec.sysctls})
-        lines = ["link set lo up"]
-        for index, link in enumerate(node.spec.links):
-            peer = f"{node.name}.{index}"
-            lines.append(f"link add eth{index} type veth peer name {peer} netns {self._bridge(link.network)}")
-            lines.append(f"link set eth{index} up")
-        _ip(lines, namespace=node.namespace)
+    def _add_interfaces(self, nodes) -> None:
+        for node in nodes:
+            node.sysctl({**COMMON_SYSCTLS, **node.spec.sysctls})
+        # The kernel reports the carrier of a veth up to a second late if both ends have the same index.
+        _ip([f"link add {node.name}.{index} index {next(self._port_indexes)} netns {self._bridge(link.network)} "
+             f"type veth peer name eth{index} netns {node.namespace}" for node in nodes for index, link in enumerate(node.spec.links)])
 
 
 def _address_lines(node) -> list[str]:
-    lines = [f"addr add {address} dev lo" for address in node.loopback]
+    lines = ["link set lo up", *(f"addr add {address} dev lo" for address in node.loopback)]
     for index, link in enumerate(node.links):
+        lines.append(f"link set eth{index} up")
         lines += [f"addr add {address} dev eth{index}" + (" nodad" if ":" in address else "")
                   for address in link.addresses]
-    for route in node.routes:
-        version, rest = ("-6 ", route[3:]) if route.startswith("-6 ") else ("", route)
-        lines.append(f"{version}route add {rest}")
-    return lines
+    return lines + [f"route add {route.removeprefix('-6 ')}" for route in node.routes]  # its addresses give the family
 
 
 def remove_remains() -> None:
@@ -350,36 +366,26 @@ def remove_remains() -> None:
 
 def _ip(lines: list[str], namespace: str | None = None) -> None:
     """Runs many ip(8) commands; batches because starting a program is what costs time under emulation."""
-    for options, batch in _batches(lines):
-        command = ["ip", *(["-n", namespace] if namespace else []), *options, "-batch", "-"]
-        done = subprocess.run(command, input="\n".join(batch) + "\n", text=True, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT)
-        if done.returncode != 0:
-            raise LabError(f"{' '.join(command)}: {done.stdout.strip()}\n" + "\n".join(batch))
+    batch = "".join(line + "\n" for line in lines)
+    with _visiting(namespace) if namespace else nullcontext():
+        done = subprocess.run(["ip", "-batch", "-"], input=batch, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    if done.returncode != 0:
+        raise LabError(f"ip in {namespace or 'this namespace'}: {done.stdout.strip()}\n{batch}")
 
 
-def _batches(lines: list[str]):
-    """Groups lines by their leading options (-6, -n NAME), which ip(8) takes per call and not per line."""
-    for options, group in itertools.groupby(lines, key=_leading_options):
-        yield list(options), [" ".join(line.split()[len(options):]) for line in group]
+def _pids(*namespaces: str) -> list[int]:
+    def identity(path) -> tuple | None:
+        with suppress(OSError):
+            found = os.stat(path)
+            return found.st_dev, found.st_ino
+
+    wanted = {identity(NETNS / name) for name in namespaces} - {None}
+    return [int(pid) for pid in os.listdir("/proc") if pid.isdigit() and identity(f"/proc/{pid}/ns/net") in wanted]
 
 
-def _leading_options(line: str) -> tuple[str, ...]:
-    words = line.split()
-    if words[0] == "-n":
-        return tuple(words[:2])
-    return tuple(words[:1]) if words[0] == "-6" else ()
-
-
-def _pids(namespace: str) -> list[int]:
-    shown = subprocess.run(["ip", "netns", "pids", namespace], text=True, stdout=subprocess.PIPE,
-                           stderr=subprocess.DEVNULL)
-    return [int(pid) for pid in shown.stdout.split()]
-
-
-def _kill_all(namespace: str) -> None:
+def _kill_all(*namespaces: str) -> None:
     def nobody_left() -> bool:
-        pids = [pid for pid in _pids(namespace) if not _is_zombie(pid)]
+        pids = [pid for pid in _pids(*namespaces) if not _is_zombie(pid)]
         for pid in pids:
             try:
                 os.kill(pid, signal.SIGKILL)
@@ -387,7 +393,7 @@ def _kill_all(namespace: str) -> None:
                 pass
         return not pids
 
-    wait_for(nobody_left, 10.0, f"every process in {namespace} is gone", interval=0.005)
+    wait_for(nobody_left, PATIENCE, f"every process in {', '.join(namespaces)} is gone", interval=0.005)
 
 
 def _is_zombie(pid: int) -> bool:
@@ -399,9 +405,8 @@ def _is_zombie(pid: int) -> bool:
 
 def _remove(namespaces: list[str]) -> None:
     present = [name for name in namespaces if (NETNS / name).exists()]
-    for name in present:
-        _kill_all(name)
     if present:
+        _kill_all(*present)
         subprocess.run(["ip", "-force", "-batch", "-"], input="".join(f"netns del {name}\n" for name in present),
                        text=True, stderr=subprocess.DEVNULL)
 

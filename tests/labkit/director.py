@@ -8,9 +8,14 @@ import re
 import select
 import shlex
 import signal
+import time
+from contextlib import closing
 from pathlib import Path
 
+from .dbus_peer import DESCRIBE, Peer
 from .waiting import wait_for
+
+REUSE = 0.12  # seconds; lvsd answers with its last snapshot for up to 100 ms
 
 
 class Director:
@@ -59,7 +64,7 @@ class Director:
 
     def reload(self, config: str) -> None:
         """Puts a new file in place and asks for it; returns when lvsd has answered, well or not."""
-        before = self.status()["daemon"]["config"]["last_attempt_us"]
+        before = wait_for(self.status, 20, "lvsd answers")["daemon"]["config"]["last_attempt_us"]
         self.config.write_text(config)
         self.process.send(signal.SIGHUP)
         wait_for(lambda: self.status()["daemon"]["config"]["last_attempt_us"] > before, 20, "the reload was tried")
@@ -84,8 +89,18 @@ class Director:
         return [pid for _, pid in sorted(found)]
 
     def status(self) -> dict:
-        done = self.node.run(["lvsctl", "--socket", self.socket, "status", "--json"], check=False)
-        return json.loads(done.stdout) if done.returncode == 0 else {}
+        """Empty while lvsd does not answer."""
+        if Path("/proc/net/ip_vs").exists():  # lvsctl waits until lvsd has read the kernel's counters
+            done = self.node.run(["lvsctl", "--socket", self.socket, "status", "--json"], check=False)
+            return json.loads(done.stdout) if done.returncode == 0 else {}
+        try:
+            with closing(Peer(self.socket, timeout=25)) as lvsd:
+                asked = time.time()
+                while (state := json.loads(lvsd.call(*DESCRIBE)))["taken_us"] < asked * 1e6 and time.time() < asked + REUSE:
+                    time.sleep(0.01)
+                return state
+        except (OSError, ValueError):
+            return {}
 
     def screen(self, *words) -> str:
         """`lvsctl status` for people. Lines that it broke are joined."""
@@ -170,9 +185,14 @@ class Member(Director):
 
 def make_members(nodes, config: str) -> list[Member]:
     """The first one has `config`; the others start without one, and join it."""
-    members = [Member(node, config if index == 0 else "").start() for index, node in enumerate(nodes)]
+    first, *others = nodes
+    return add_members(Member(first, config).start(), others)
+
+
+def add_members(first: Member, nodes) -> list[Member]:
+    members = [first, *(Member(node, "").start() for node in nodes)]
     for member in members[1:]:
-        member.join(members[0].invitation())
+        member.join(first.invitation())
     wait_connected(members)
     return members
 

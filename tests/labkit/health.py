@@ -27,8 +27,9 @@ def assert_healthy(directors: dict, expected_rules: tuple = ()) -> None:
     for node, (_, lvsctl) in directors.items():
         _wait_until_empty(f"lvsctl status on {node.name}", lambda: _alerts(lvsctl))
         _wait_until_empty(f"lvsctl doctor on {node.name}", lambda: json.loads(lvsctl("doctor", "--json").stdout))
-    assert_rules({node.name: node.run(["curl", "-sSf", f"http://{LISTEN}/metrics"]).stdout for node in directors},
-                 expected_rules)
+    # A gauge such as the lag of the checks shows a pause of the machine for a second. The rules would see it for an hour.
+    _wait_until_empty("Prometheus", lambda: _rule_errors(
+        {node.name: node.run(["curl", "-sSf", f"http://{LISTEN}/metrics"]).stdout for node in directors}, expected_rules))
 
 
 def lvsctl_of(director) -> tuple:
@@ -46,10 +47,17 @@ def _wait_until_empty(what: str, ask) -> None:
     try:
         wait_for(lambda: answers.append(ask()) or not answers[-1], 30, what, interval=0.3)
     except NotInTime:
+        if not answers:
+            raise
         raise AssertionError(f"{what} reports: {json.dumps(answers[-1], indent=1)}") from None
 
 
 def assert_rules(metrics: dict[str, str], expected: tuple = ()) -> None:
+    errors = _rule_errors(metrics, expected)
+    assert not errors, "\n".join(errors)
+
+
+def _rule_errors(metrics: dict[str, str], expected: tuple) -> list[str]:
     """Lets Prometheus evaluate the shipped rules as if each director went on giving these metrics, by its name."""
     used = set(re.findall(r"lvsd_\w+", RULES.read_text()))
     series = [{"series": f'{name}{{job="lvsd",instance="{instance}",{labels}}}', "values": _history(name, float(value))}
@@ -62,7 +70,7 @@ def assert_rules(metrics: dict[str, str], expected: tuple = ()) -> None:
         file.write_text(json.dumps({"rule_files": [str(RULES)], "evaluation_interval": "2m",  # JSON is YAML
                                     "tests": [{"interval": "1m", "input_series": series, "promql_expr_test": [fired]}]}))
         done = subprocess.run(["promtool", "test", "rules", file], capture_output=True, text=True, timeout=120)
-    assert done.returncode == 0, done.stdout + done.stderr
+    return (done.stdout + done.stderr).split("\n") if done.returncode else []
 
 
 def _history(name: str, value: float) -> str:

@@ -6,13 +6,16 @@ import re
 from collections import defaultdict
 
 from . import topology
+from .director import Director
 from .waiting import wait_for
 
 DIRECTORS = topology.dr(directors=2, servers=0, clients=1)
 VIP, VIP6 = DIRECTORS.vip, DIRECTORS.vip6
 MARK = "108"  # our routing protocol number
-# A master gives way after a pause of three intervals. A virtual machine that compiles can pause for half a second as a whole.
-INTERVAL = "250ms"
+# A master that has been silent for three intervals has stalled: it drops its addresses, and there is a new election.
+# With INTERVAL a pause of the machine does that at any moment, so a test waits for each outcome and counts with took_over().
+# A test that needs an unbroken role uses STEADY, which outlasts a pause of 2.6 s.
+INTERVAL, STEADY = "250ms", "1300ms"
 
 
 def router(name, vrid, addresses, *, interface="eth0", priority=100, interval=INTERVAL, extra=""):
@@ -39,12 +42,52 @@ def holds(node, address=VIP):
     return address in node.addresses()
 
 
+def took_over(director, times, router="web", family="ipv4") -> bool:
+    """Whether it has become master that often. Each stall may add one time."""
+    counted = instance(director, router, family)
+    return times <= counted["transitions"] <= times + counted["stalls"]
+
+
+def wait_holds(node, address=VIP):
+    wait_for(lambda: holds(node, address), 20, f"{node.name} holds {address}")
+
+
+def wait_follows(director):
+    wait_for(lambda: (seen := instance(director))["state"] == "backup" and seen["master"], 20, f"{director.node.name} follows a master")
+    return director
+
+
 def wait_master(node, other, address=VIP):
     wait_for(lambda: holds(node, address) and not holds(other, address), 20, f"{node.name} alone holds {address}")
 
 
 def wait_resumed(director, name="web"):
     wait_for(lambda: instance(director, name)["reason"] == "resumed", 30, "the new lvsd has resumed its role")
+
+
+def with_interval(text, interval):
+    return re.sub(r'advert_interval = "\w+"', f'advert_interval = "{interval}"', text)
+
+
+def steady(text):
+    return with_interval(text, STEADY)
+
+
+def start_steady(director, *options):
+    """Starts it as master with the interval STEADY. That election would take over 4 s, so the interval comes with a reload.
+    The reload also raises the priority by one, because a master then sends an advert at once."""
+    text = steady(director.config.read_text())
+    director.config.write_text(re.sub(r"(?m)(?<=^priority = )\d+", lambda found: str(int(found[0]) - 1), with_interval(text, "50ms")))
+    director.start(*options).wait_routers("master")
+    director.accept(text)
+    director.wait_routers("master")
+    return director
+
+
+def steady_pair(cluster, text_of=config):
+    """A master and its backup, with the interval STEADY. text_of(priority) is the configuration."""
+    first = start_steady(Director(cluster["d1"], text_of(150)))
+    return first, wait_follows(Director(cluster["d2"], steady(text_of(100))).start())
 
 
 class Changes:

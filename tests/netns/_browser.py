@@ -6,7 +6,6 @@ import json
 import os
 import socket
 
-from labkit import packages
 from labkit.paths import ROOT
 from labkit.waiting import wait_for
 
@@ -16,7 +15,6 @@ PATIENCE = 60  # seconds
 
 class Browser:
     def __init__(self, node):
-        packages.ensure("browser")
         import websocket
 
         self.node = node

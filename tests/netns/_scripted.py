@@ -359,7 +359,7 @@ class Site:
 
     def configure(self, name: str, keys: str) -> None:
         tables = self.tables | {name: f"[virtual_service.{name}]\n{keys}\n"}
-        self.director.accept("".join(tables.values()))
+        self.director.accept("global.max_removed_percent = 100\n" + "".join(tables.values()))
         self.tables = tables
 
     def service(self, server: str = "http1", route: str = "", keys: str = "", routes: str = "", is_tls: bool = False) -> Service:
@@ -391,10 +391,11 @@ def running_site():
 
 @contextmanager
 def one_test(site: Site):
-    """Closes the sockets of the test, and puts its part of lvsd's log into the report."""
-    start = len(site.director.log())
+    """Closes the sockets of the test, and puts its part of lvsd's log into the report. The next reload removes its services."""
+    start, tables = len(site.director.log()), site.tables
     with site.opened:
         yield site
+    site.tables = tables
     sys.stderr.write(site.director.log()[start:])
 
 

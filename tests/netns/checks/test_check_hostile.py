@@ -69,7 +69,7 @@ check = {{ {check}, interval = "{1000 + number}ms", timeout = "1s", rise = 1, fa
         seen = results()
         return len(seen) == count and all(check["runs"] >= 3 for check in seen.values())
 
-    wait_for(all_judged, 100, "every check has run three times")
+    wait_for(all_judged, 100, "every check has run three times", 1)
     worker, = director.children("lvsd-checker")
     most = memory(worker, "VmHWM")
     print(f"the worker needed {most:.1f} MiB at most for {count} hostile servers")

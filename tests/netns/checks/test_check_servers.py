@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 import _servers
-from labkit import packages, topology
+from labkit import topology
 from labkit.director import Director
 from labkit.waiting import wait_for
 
@@ -28,7 +28,6 @@ TROUBLE = re.compile(r"warning|error|fatal|aborted connection|not connected|rese
 @pytest.fixture
 def folder():
     """The servers run as users of their own, who may not enter pytest's folders."""
-    packages.ensure("servers")
     path = Path(tempfile.mkdtemp(prefix="lvsd-servers-", dir="/var/tmp"))
     path.chmod(0o755)
     yield path

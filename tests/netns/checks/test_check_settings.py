@@ -30,7 +30,7 @@ def cluster(make_cluster):
 def listener(cluster):
     """A server that notes when connections come, and from where."""
     process = cluster["s1"].start("listener", ["/usr/bin/python3", "-u", PEERS, "listen", "7000"])
-    wait_for(lambda: "ready" in process.output(), 10, "the server listens")
+    wait_for(lambda: "ready" in process.output(), 30, "the server listens")
 
     def seen(pattern=r"(\d+\.\d+) (\S+)"):
         return [(float(when), peer) for when, peer in re.findall(pattern, process.output())]
@@ -121,7 +121,7 @@ check = {{ kind = "tcp", interval = "1h", fast_interval = "100ms", fall = 3, sta
 """
     director = Director(cluster["d1"], text).start()
     wait_for(lambda: check_of(director, "slow")["state"] == "up", 30, "five successes were soon there")
-    assert len(listener()) == 5
+    wait_for(lambda: len(listener()) == 5, 20, "the server has seen five connections")
     history = check_of(director, "slow")["history"]
     assert [(each["state"], each["reason"]) for each in history] == [("up", "connected")]
     wait_for(lambda: check_of(director, "assumed")["state"] == "down", 30, "three failures were soon there")
@@ -224,7 +224,7 @@ def test_workers_share_the_checks_and_one_may_die(cluster, listener):
 
 def script(name, number, words, address, keys=""):
     command = ", ".join(f'"{word}"' for word in ["/bin/sh", "-c", words])
-    times = 'interval = "3s", timeout = "3s", ' if "timeout" not in keys else ""
+    times = 'timeout = "20s", ' if "timeout" not in keys else ""
     return service(name, number, f'{times}kind = "script", command = [{command}]{keys}', address)
 
 
@@ -257,7 +257,7 @@ def test_scripts_judge(cluster, tmp_path):
     assert "no such table" in shown and "wrote" in shown
     # The children of the script died with it, and none is a zombie.
     runner, = director.children("lvsd-runner")
-    child = int((tmp_path / "child").read_text())
+    child = wait_for(lambda: int((tmp_path / "child").read_text()), 20, "a script has started its child")
     wait_for(lambda: not Path(f"/proc/{child}").exists() or (tmp_path / "child").read_text() != f"{child}\n", 20,
              "the child of a script was killed, too")
     zombies = [entry for entry in Path("/proc").glob("[0-9]*/stat") if _is_zombie_of(entry, runner)]

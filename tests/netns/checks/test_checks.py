@@ -173,7 +173,7 @@ def configuration(address, folder):
 [virtual_service.{name}]
 address = "198.51.100.1:{number}"
 servers = ["{address}:{port}"]
-check = {{ {check.format(dir=folder)}, interval = "2s", timeout = "2s", rise = 1, fall = 1 }}
+check = {{ {check.format(dir=folder)}, interval = "2s", timeout = "10s", rise = 1, fall = 1 }}
 """
     return text
 
@@ -204,10 +204,10 @@ def test_the_servers_people_run(director):
                 for name, (_, _, expected) in CHECKS.items()
                 if expected not in seen.get(name, {}).get("reason", "") or seen[name]["state"] != state_of(name)}
 
-    wait_for(lambda: not (left := wrong()) or _tell(left), 120, "every check says what it should")
+    wait_for(lambda: not (left := wrong()) or _tell(left), 120, "every check says what it should", 0.5)
     # A change is told at once, the rest of what is known of a run within some seconds.
-    wait_for(lambda: all(results(director)[name]["certificate_days"] in (29, 30) for name in WITH_CERTIFICATE), 30,
-             "the days of every certificate are known")
+    wait_for(lambda: WITH_CERTIFICATE <= {name for name, check in results(director).items() if check["certificate_days"] in (29, 30)}, 30,
+             "the days of every certificate are known", 0.5)
     for name, check in results(director).items():
         assert check["latency_us"] > 0, name
         if name.startswith(("h1", "h2", "dns", "tcp", "icmp")):
@@ -228,7 +228,7 @@ def test_a_server_shows_the_present_reason(make_cluster):
 [virtual_service.web]
 address = "198.51.100.1:80"
 servers = ["{server.address()}:80"]
-check = {{ kind = "http", path = "/missing", interval = "500ms", timeout = "500ms", rise = 1, fall = 1 }}
+check = {{ kind = "http", path = "/missing", interval = "500ms", timeout = "10s", rise = 1, fall = 1 }}
 """).start()
 
     def reason():
@@ -267,8 +267,8 @@ def test_the_settings_of_the_manual_leave_no_traceback_in_pythons_server(make_cl
 [virtual_service.web]
 address = "{ONE_OF_EACH.vip}:80"
 servers = ["{cluster["s1"].address()}:8000"]
-checks = [{{ kind = "tcp", close = "fin", interval = "200ms", timeout = "190ms" }},
-          {{ kind = "http", method = "HEAD", interval = "200ms", timeout = "190ms" }}]
+checks = [{{ kind = "tcp", close = "fin", interval = "200ms", timeout = "10s" }},
+          {{ kind = "http", method = "HEAD", interval = "200ms", timeout = "10s" }}]
 """).start()
     wait_for(lambda: server.output().count("HEAD /") >= 5, 20, "five checks have run")
     assert "Traceback" not in server.output()

@@ -7,17 +7,17 @@ import re
 import pytest
 
 from labkit.director import Director
-from labkit.routers import DIRECTORS, VIP, config, holds, instance
+from labkit.routers import DIRECTORS, VIP, config, holds, instance, start_steady
 from labkit.waiting import wait_for
 
 LAB = {"size": "short"}
-SOON = 10  # seconds; on a quiet machine it takes one
+SOON = 30  # seconds; on a quiet machine it takes one
 
 
 @pytest.fixture
 def master(make_cluster):
     node = make_cluster(DIRECTORS)["d1"]
-    director = Director(node, config(150, more=f'[metrics]\nlisten = "{node.directory}/metrics.sock"\n')).start()
+    director = start_steady(Director(node, config(150, more=f'[metrics]\nlisten = "{node.directory}/metrics.sock"\n')))
     wait_for(lambda: holds(node), 20, "master")
     return director
 
@@ -67,12 +67,13 @@ def test_an_included_file_counts(master):
 
 
 def test_a_mistyped_interface_takes_no_address_off_a_master(master):
+    transitions = instance(master)["transitions"]
     master.reload(master.config.read_text().replace("eth0", "eht0"))
     told = master.status()["daemon"]["config"]
     assert not told["last_ok"] and f"lose {VIP}" in told["last_error"] and "no interface eht0" in told["last_error"]
     plan = ctl(master, "plan")
     assert plan.stdout.startswith(f"Clients would notice: this director gives up {VIP}") and "--force" in plan.stdout
-    assert holds(master.node) and instance(master)["transitions"] == 1
+    assert holds(master.node) and instance(master)["transitions"] == transitions
     assert ctl(master, "apply", "--force").returncode == 0
     wait_for(lambda: not holds(master.node), 20, "it was meant")
 
@@ -83,7 +84,7 @@ def test_a_file_that_hangs_delays_only_its_reload(master):
     os.mkfifo(pipe)
     reload = master.node.start("apply", ["lvsctl", "--socket", master.socket, "apply", pipe])
     with open(wait_for(lambda: os.open(pipe, os.O_WRONLY | os.O_NONBLOCK), SOON, "lvsd reads the file"), "w"):
-        assert master.status()["daemon"]["config"]["generation"] == 1 and reload.popen.poll() is None
+        assert master.status()["daemon"]["config"]["generation"] == 2 and reload.popen.poll() is None
         assert reload.popen.wait(60) != 0 and "could not be read in 20s" in reload.output()
         master.accept(master.config.read_text().replace("150", "160"))
 

@@ -5,6 +5,7 @@ import re
 import socket
 import struct
 import threading
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -66,7 +67,7 @@ def answers_for(director, name):
 
 
 def wait_addresses(director, name, addresses):
-    wait_for(lambda: set(director.servers(name)) == {f"{each}:80" for each in addresses}, 30, f"{name} has its {len(addresses)} servers")
+    wait_for(lambda: set(director.servers(name)) == {f"{each}:80" for each in addresses}, 30, f"{name} has its {len(addresses)} servers", 0.2)
 
 
 def test_each_line_of_hosts_gives_a_server(node):
@@ -113,6 +114,29 @@ def answer(query, numbers):
     return query[:2] + struct.pack("!5H", 0x8180, 1, len(numbers), 0, 0) + question + records
 
 
+def keep_serving(serve, *arguments):
+    """Until the socket closes. If a response is late, lvsd asks again."""
+    def run():
+        with suppress(OSError):
+            while True:
+                with suppress(ConnectionError, ValueError):  # the resolver has left
+                    serve(*arguments)
+
+    threading.Thread(target=run, daemon=True).start()
+
+
+def serve_udp(udp, numbers):
+    query, sender = udp.recvfrom(512)
+    udp.sendto(answer(query, numbers), sender)
+
+
+def serve_tcp(listener, numbers):
+    listener.settimeout(20)
+    with listener.accept()[0] as connection, connection.makefile("rb") as stream:
+        whole = answer(stream.read(int.from_bytes(stream.read(2), "big")), numbers)
+        connection.sendall(struct.pack("!H", len(whole)) + whole)
+
+
 def test_a_silent_name_server_is_passed_over_by_a_process_without_privileges(node):
     with udp_socket(node, "127.0.0.2") as silent, udp_socket(node, "127.0.0.3") as second:
         director = Director(node, service("s", "web.example.org"))
@@ -122,8 +146,7 @@ def test_a_silent_name_server_is_passed_over_by_a_process_without_privileges(nod
         status = dict(line.split(":", 1) for line in Path(f"/proc/{pid}/status").read_text().splitlines())
         assert status["Uid"].split() == ["65534"] * 4 and status["Groups"].split() == []
         assert (int(status["CapPrm"], 16), int(status["NoNewPrivs"])) == (0, 1)
-        query, sender = second.recvfrom(512)
-        second.sendto(answer(query, [8, 7]), sender)  # this server has no TCP
+        keep_serving(serve_udp, second, [8, 7])  # this server has no TCP
         wait_addresses(director, "s", ["192.0.2.7", "192.0.2.8"])
 
 
@@ -139,15 +162,9 @@ def test_an_lvsd_that_waits_for_its_first_lookups_is_not_called_well(node):
 
 
 def test_a_server_that_sends_a_few_addresses_by_udp_is_asked_by_tcp(node):
-    def serve(udp, tcp):
-        query, sender = udp.recvfrom(512)
-        udp.sendto(answer(query, [30, 20, 40]), sender)
-        with tcp.accept()[0] as connection, connection.makefile("rb") as stream:
-            whole = answer(stream.read(int.from_bytes(stream.read(2), "big")), range(1, 51))
-            connection.sendall(struct.pack("!H", len(whole)) + whole)
-
     with udp_socket(node, "127.0.0.1") as udp, node.in_namespace(lambda: socket.create_server(("127.0.0.1", 53))) as tcp:
-        threading.Thread(target=serve, args=(udp, tcp), daemon=True).start()
+        keep_serving(serve_udp, udp, [30, 20, 40])
+        keep_serving(serve_tcp, tcp, range(1, 51))
         director = Director(node, service("s", "web.example.org")).start(hosts="", resolv_conf="nameserver 127.0.0.1\n")
         wait_addresses(director, "s", [f"192.0.2.{n}" for n in range(1, 51)])
 

@@ -6,24 +6,25 @@ import os
 import re
 import shutil
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
 from functools import partial
-from pathlib import Path
+from itertools import groupby
 
 import pytest
 
 from labkit import topology
 from labkit.director import Director
+from labkit.guides.page import steps, text_of
+from labkit.guides.reader import take
 from labkit.health import assert_healthy
 from labkit.keepalived import Keepalived
-from labkit.paths import ROOT
 from labkit.waiting import wait_for
 
 LAB = {"size": "short"}
 
 DIRECTORS = topology.dr(directors=2, servers=0, clients=1)
 VIP = DIRECTORS.vip
-BLOCK = re.compile(r"^```sh +(\S+)( until)?\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 
 def instance(priority, more=""):
@@ -74,8 +75,8 @@ def adverts(capture):
 class Program:
     """A process that can be looked for by its name."""
 
-    def __init__(self, directory):
-        self.name = f"prx{os.getpid()}"
+    def __init__(self, directory, prefix):
+        self.name = f"{prefix}{os.getpid()}"
         self.path = directory / self.name
         shutil.copy("/bin/sleep", self.path)
         self.popen = None
@@ -88,7 +89,7 @@ class Program:
         self.popen.wait()
 
 
-def history_of(cluster, kind):
+def history_of(cluster, kind, program):
     """d1 as `kind` beside keepalived on d2, while the process that d1 tracks dies and comes back: what was on the wire,
     and how d1 called its notify programs."""
     d1, d2, c1 = cluster["d1"], cluster["d2"], cluster["c1"]
@@ -97,46 +98,50 @@ def history_of(cluster, kind):
     script = d1.directory / "notify.sh"
     script.write_text(f"#!/bin/sh\necho \"$*\" >> {called}\n")
     script.chmod(0o755)
-    program = Program(d1.directory)
     program.start()
-    capture = c1.start("adverts", ["tcpdump", "-l", "-n", "-i", "eth0", "ip", "proto", "112"])
+    capture = c1.start("adverts", ["tcpdump", "--immediate-mode", "-l", "-n", "-i", "eth0", "ip", "proto", "112"])
     config = f"""
 vrrp_script alive {{
     script "killall -0 {program.name}"
     interval 1
+    fall 2
     weight 20
 }}
 """ + instance(100, f"""track_script {{
         alive
     }}
+    advert_int 2
     higher_prio_send_advert true  # lvsd always sends this last advert
     notify {script}
     notify_master "{script} 'master of' {VIP}"
     notify_stop "{script} bye" """)
-    other = Keepalived(d2, instance(110)).start()
+    other = Keepalived(d2, instance(110, "advert_int 2")).start()
     wait_for(lambda: VIP in d2.addresses(), 20, "d2 is master")
     ours = Keepalived(d1, config).start() if kind == "keepalived" else Director(d1, imported(d1, config)).start()
     try:
-        wait_for(lambda: VIP in d1.addresses() and VIP not in d2.addresses(), 20, "d1 took over: its process runs")
+        wait_for(lambda: VIP in d1.addresses() and VIP not in d2.addresses(), 40, "d1 took over: its process runs")
         program.kill()
-        wait_for(lambda: VIP in d2.addresses() and VIP not in d1.addresses(), 20, "d2 took over: the process died")
+        wait_for(lambda: VIP in d2.addresses() and VIP not in d1.addresses(), 40, "d2 took over: the process died")
         program.start()
-        wait_for(lambda: VIP in d1.addresses() and VIP not in d2.addresses(), 20, "d1 took over: the process is back")
-        wait_for(lambda: called.read_text().count("MASTER") == 2, 10, "the programs were called")
+        wait_for(lambda: VIP in d1.addresses() and VIP not in d2.addresses(), 40, "d1 took over: the process is back")
+        wait_for(lambda: called.read_text().count("MASTER") == 2, 30, "the programs were called")
         ours.stop()
-        wait_for(lambda: VIP in d2.addresses(), 20, "d2 took over: d1 stopped")
-        wait_for(lambda: "STOP" in called.read_text(), 10, "the programs were called")
+        wait_for(lambda: VIP in d2.addresses(), 40, "d2 took over: d1 stopped")
+        wait_for(lambda: all(word in called.read_text() for word in ("STOP", "bye")), 30, "the programs were called")
     finally:
         program.kill()
     other.stop()
+    wait_for(lambda: adverts(capture)[-1] == (d2.address(), 0), 30, "tcpdump has shown the last advert")
     capture.stop()
     return adverts(capture), called.read_text().splitlines()
 
 
-@pytest.mark.timeout(240)
 def test_it_behaves_as_the_original_did(make_cluster):
-    theirs = history_of(make_cluster(DIRECTORS), "keepalived")
-    ours = history_of(make_cluster(DIRECTORS), "lvsd")
+    """With adverts every 2 s, a pause of the machine changes no role."""
+    clusters = [make_cluster(DIRECTORS) for _ in range(2)]
+    programs = [Program(cluster.directory, f"prx{number}-") for number, cluster in enumerate(clusters)]
+    with ThreadPoolExecutor() as pool:
+        theirs, ours = pool.map(history_of, clusters, ("keepalived", "lvsd"), programs)
     print(*theirs, sep="\n")
     d1, d2 = DIRECTORS.named("d1").address(), DIRECTORS.named("d2").address()
     assert {(d1, 120), (d1, 0), (d2, 110)} <= set(theirs[0]) and len(theirs[1]) > 5
@@ -180,7 +185,7 @@ vrrp_instance cloud {{
 def test_a_server_with_a_host_name(cluster):
     """It is looked up in another process, and the checks ask the address."""
     d1 = cluster["d1"]
-    router = f'[virtual_router.r]\ninterface = "eth0"\nvrid = 7\naddresses = ["{VIP}/24"]\n'
+    router = f'[virtual_router.r]\ninterface = "eth0"\nvrid = 7\nadvert_interval = "250ms"\naddresses = ["{VIP}/24"]\n'
     director = Director(d1, router + f'[virtual_service.s]\naddress = "{VIP}:80"\nresolve = "follow"\n'
                         'servers = ["localhost:9", "no-such-name.invalid:9"]\ncheck = "tcp"\n').start()
     director.wait_routers("master")
@@ -249,17 +254,13 @@ def follow_the_guide(cluster, guide):
                                       f'exec lvsctl --socket {node.directory}/lvsd.sock "$@"\n')):
             (tools / tool).write_text(text)
             (tools / tool).chmod(0o755)
-    steps = BLOCK.findall((ROOT / f"etc/doc/{guide}.md").read_text())
-    assert [step[0] for step in steps] == ["d2", "d2", "d1", "d1"]
-    for name, until, text in steps:
-        node = cluster[name]
-        text = re.sub("/etc/(keepalived|haproxy|lvsd)/", f"{node.directory}/", text)
+    moves = steps(text_of(guide))
+    assert [node for node, _ in groupby(step.node for step in moves)] == ["d2", "d1"]
+    for step in moves:
+        node = cluster[step.node]
+        text = re.sub("/etc/(keepalived|haproxy|lvsd)/", f"{node.directory}/", step.text)
         text = text.replace("lvsd --check", f"lvsd --check --config {node.directory}/lvsd.toml")
-        command = ["bash", "-c", f"set -e\nexport PATH={node.directory}/bin:$PATH\n{text}"]
-        if until:
-            wait_for(lambda: node.run(command, check=False).returncode == 0, 30, text)
-        else:
-            node.run(command)
+        take(step, partial(node.run, ["bash", "-ec", f"exec 2>&1; PATH={node.directory}/bin:$PATH\n{text}"], check=False))
 
 
 def lvsctl(node, *words):
@@ -294,7 +295,7 @@ def test_a_pair_with_haproxy_moves_under_traffic(make_cluster):
     directors, server = (cluster["d1"], cluster["d2"]), cluster["s1"]
     server.run(["ip", "address", "flush", "dev", "lo", "scope", "global"])
     server.serve("web", "0.0.0.0:80")
-    for node, priority in zip(directors, (101, 100)):
+    for node, priority in zip(directors, (110, 100)):  # in the lab, keepalived does not add its tracker's weight
         (node.directory / "haproxy.cfg").write_text("defaults\n mode http\n timeout connect 5s\n timeout client 30s\n timeout server 30s\n"
                                                     f"listen web\n bind :80\n option httpchk GET /healthz\n server one {server.address()}:80 check\n")
         node.run(["haproxy", "-D", "-p", node.directory / "haproxy.pid", "-f", node.directory / "haproxy.cfg"])

@@ -139,8 +139,8 @@ class Result:
         self.comments = " ".join(line[2:] for line in text.splitlines() if line.startswith("#"))
 
 
-@pytest.mark.timeout(240)
-def test_every_keyword_of_the_manual_is_translated_or_commented_or_without_effect(tmp_path):
+@pytest.mark.parametrize("step", [7, pytest.param(1, marks=pytest.mark.full)])
+def test_every_keyword_of_the_manual_is_translated_or_commented_or_without_effect(tmp_path, step):
     source, results = tmp_path / "keepalived.conf", {}
 
     def result(path, line):
@@ -172,11 +172,11 @@ def test_every_keyword_of_the_manual_is_translated_or_commented_or_without_effec
     paths = keywords_of_manual()
     assert len(paths) > 380 and {("use_pid_dir",), ("vrrp_track_process", "param_match"), ("SSL", "key")} <= set(paths)
     classes = {}
-    for path in paths:
+    for path in paths[::step]:
         classes.setdefault(class_of(path), []).append(" > ".join(path))
     print({name: len(members) for name, members in classes.items()}, classes.get("without effect"))
     assert {name: members for name, members in classes.items() if name not in ("translated", "commented", "without effect")} == {}
-    assert len(classes["translated"]) > 150
+    assert len(classes["translated"]) > 150 // step
 
 
 # ---- the meaning of samples
@@ -319,8 +319,7 @@ def test_addresses_routes_and_rules_are_those_of_keepalived(make_cluster):
     done = run_import(keepalived.config, NETWORK)
     assert done.returncode == 2 and "gateway" in done.stderr and "vip0" in done.stderr
     Director(d2, done.stdout).start().wait_routers("master")
-    wait_for(lambda: len(network_of(d2) - before) >= len(theirs), 20, "lvsd has added as much")
-    assert network_of(d2) - before == theirs
+    wait_for(lambda: network_of(d2) - before == theirs, 30, f"lvsd has added the same: {theirs}")
 
 
 STRICT = """global_defs {\nvrrp_strict\n}\nvrrp_instance V {\ninterface eth0\nvirtual_router_id 1\npriority %d
@@ -334,11 +333,12 @@ def test_strict_mode_with_a_password_elects_one_master(make_cluster):
     wait_for(lambda: "192.0.2.1" in d1.addresses(), 20, "keepalived is master")
     director = Director(d2, reviewed(run_import(d2.directory / "keepalived.conf", STRICT % 100))).start()
     director.wait_routers("backup")
-    wait_for(lambda: director.status()["routers"][0]["instances"][0]["adverts_received"] > 0, 10, "lvsd accepts its adverts")
+    wait_for(lambda: director.status()["routers"][0]["instances"][0]["adverts_received"] > 0, 30, "lvsd accepts its adverts")
 
     director.accept(director.config.read_text().replace("version = 2", 'version = 2\npassword = "1111"'))
     director.stop()
     director.start().wait_routers("master")
-    assert "adverts were discarded (authentication)" in director.status()["routers"][0]["instances"][0]["explanation"]
+    wait_for(lambda: "adverts were discarded (authentication)" in director.status()["routers"][0]["instances"][0]["explanation"], 30,
+             "the role has its explanation")
     wait_for(lambda: "V has discarded adverts" in director.screen(), 20, "status names the adverts")
     assert "systemctl start lvsd" not in director.screen()

@@ -83,12 +83,13 @@ def test_a_service_on_an_address_that_nobody_has(cluster, check):
     assert check(config(cluster, more=other)) == (0, [])
 
 
-def test_a_warning_for_each_of_ten_thousand_services(check):
-    text = "".join(f'[virtual_service.s{n}]\naddress = "198.18.{n >> 8}.{n & 255}:80"\nservers = ["127.0.0.1"]\n' for n in range(10_000))
+@pytest.mark.parametrize("count", [300, pytest.param(10_000, marks=pytest.mark.full)])
+def test_a_warning_for_each_of_many_services(check, count):
+    text = "".join(f'[virtual_service.s{n}]\naddress = "198.18.{n >> 8}.{n & 255}:80"\nservers = ["127.0.0.1"]\n' for n in range(count))
     before = os.times().children_user
     warnings = check(text)[1]
     assert os.times().children_user - before < 2, "seconds of the processor; a search of the file for each warning takes more"
-    assert [line for line, message, _ in warnings if "no interface has" in message] == list(range(1, 30_000, 3))
+    assert [line for line, message, _ in warnings if "no interface has" in message] == list(range(1, 3 * count, 3))
 
 
 def mend(cluster, command):
@@ -106,8 +107,8 @@ def test_sysctls(cluster, check):
     d1.run(["ip", "route", "add", "default", "via", "10.78.0.11"])
     d1.sysctl({"net.ipv4.conf.eth0.rp_filter": 1})
     cluster["c1"].run(["ip", "address", "add", "203.0.113.1/32", "dev", "lo"])
-    cluster["c1"].run(["ping", "-c1", "-W1", d1.address()])  # now it knows the director's MAC address
-    cluster["c1"].run(["ping", "-c1", "-W1", "-I", "203.0.113.1", d1.address()], check=False)
+    cluster["c1"].run(["ping", "-c1", "-W20", d1.address()])  # now it knows the director's MAC address
+    cluster["c1"].run(["ping", "-c1", "-W0.1", "-I", "203.0.113.1", d1.address()], check=False)
     _, message, command = only(check(config(cluster))[1])
     assert "rp_filter is 1 on eth0 and the default route is on eth1" in message
     mend(cluster, command)

@@ -29,7 +29,7 @@ SERVICE = """
 address = "{address}"
 announce = "{rule}"
 routes = [{{ servers = [{servers}] }}]
-check = {{ kind = "tcp", interval = "200ms", timeout = "150ms", rise = 1, fall = 1 }}
+check = {{ kind = "tcp", interval = "200ms", timeout = "20s", rise = 1, fall = 1 }}
 """
 WEB = SERVICE.format(name="web", address=f"{VIP}:80", rule="all", servers=f'"{S1}:80", "{S2}:80"')
 ANNOUNCE = '[announce]\ntable = 112\nhold_down = "1s"\n'
@@ -69,21 +69,21 @@ def level(director) -> str:
 def test_routers_follow_the_health(cluster, router):
     d1, d2 = (Director(cluster[name], ANNOUNCE + WEB).start() for name in ("d1", "d2"))
     wait_for(lambda: next_hops(router) == {D1, D2}, 60, "the router uses both directors")
-    assert level(d1) == level(d2) == "announced"
+    wait_for(lambda: level(d1) == level(d2) == "announced", 20, "the status says it")
     page = router.node.run(["curl", "-sS", "--max-time", "10", f"http://{VIP}/"]).stdout
     assert page, "a client gets an answer by the announced way"
 
     cluster["d1"].run(["ip", "route", "add", "unreachable", S1])
     wait_for(lambda: next_hops(router) == {D2}, 20, "the router prefers the director that reaches all servers")
     wait_for(lambda: router.paths(VIP) == {D1: 0, D2: 100}, 10, "the other one is there for the worst case")
-    assert level(d1) == "announced, low preference"
+    wait_for(lambda: level(d1) == "announced, low preference", 20, "the status says it")
     cluster["d2"].run(["ip", "route", "add", "unreachable", S2])
     wait_for(lambda: next_hops(router) == {D1, D2}, 20, "with equal faults both are used")
     wait_for(lambda: router.paths(VIP) == {D1: 0, D2: 0}, 10, "both are in reserve")
 
     cluster["d1"].run(["ip", "route", "add", "unreachable", S2])
     wait_for(lambda: set(router.paths(VIP)) == {D2}, 20, "without servers it is withdrawn")
-    assert level(d1) == "withdrawn"
+    wait_for(lambda: level(d1) == "withdrawn", 20, "the status says it")
     for server in (S1, S2):
         cluster["d1"].run(["ip", "route", "del", "unreachable", server])
     wait_for(lambda: router.paths(VIP) == {D1: 100, D2: 0}, 20, "the servers are back")
@@ -104,7 +104,7 @@ def test_a_stop_withdraws(cluster, router):
     log = d2.log()
     assert log.index("has low preference") < log.index("the traffic has left") < log.index("is withdrawn") < log.index("stopping")
     wait_for(lambda: next_hops(router) == {D1}, 20, "the router uses the other one")
-    assert level(d1) == "announced"
+    wait_for(lambda: level(d1) == "announced", 20, "the status says it")
 
 
 def test_a_director_that_cannot_balance_leaves_it_to_others(cluster):
@@ -113,7 +113,7 @@ def test_a_director_that_cannot_balance_leaves_it_to_others(cluster):
     balanced = re.sub(r"routes = .*", f'servers = ["{S1}:80", "{S2}:80"]', WEB)
     director = Director(node, ANNOUNCE + balanced).start()
     wait_for(lambda: signals(node) == {VIP: (1000, 109)}, 60, "others are preferred")
-    assert level(director) == "announced, low preference"
+    wait_for(lambda: level(director) == "announced, low preference", 20, "the status says it")
     assert director.status()["daemon"]["unable"]
 
 
@@ -141,7 +141,7 @@ def test_the_table_has_only_routes_of_ours_changed(cluster):
     wait_for(lambda: signals(node) == others | {VIP: (100, 109)} and signals(node, "-6") == {}, 10, "as it was, without IPv6")
     director.accept(WEB.replace('announce = "all"\n', ""))
     wait_for(lambda: signals(node) == others, 10, "without the section there is no route")
-    assert level(director) == "2 of 2 servers up"
+    wait_for(lambda: level(director) == "2 of 2 servers up", 20, "the status says it")
 
     node.run(["ip", "route", "add", "blackhole", VIP, "table", "112", "metric", "100"])
     director.accept(ANNOUNCE + WEB)
@@ -171,7 +171,7 @@ def test_a_crash_withdraws_after_the_lease(cluster, lease):
     wait_for(lambda: signals(node) == {}, 20, "the route is withdrawn")
     assert time.monotonic() - killed >= lease
     wait_for(lambda: not wardens(node), 10, "the warden has ended")
-    assert "did not start again within" in director.log()
+    wait_for(lambda: "did not start again within" in director.log(), 20, "the log says why")
 
 
 def test_clean_up_withdraws_only_the_routes_that_nobody_guards(cluster):
@@ -269,7 +269,7 @@ def test_leave_and_join(cluster):
 
     d2 = member(cluster, "d2")
     wait_for(lambda: f"d2 announces {VIP}, same configuration" in d1.screen(), 30, "d1 lists d2")
-    assert d1.screen().startswith(f"d1 announces {VIP}; lvsd") and "No alerts" in d1.screen()
+    wait_for(lambda: d1.screen().startswith(f"d1 announces {VIP}; lvsd") and "No alerts" in d1.screen(), 20, "d1 is well")
     left = lvsctl(d1, "leave")
     lines = left.stdout.splitlines()
     assert left.returncode == 0 and lines[0].startswith(f"d1 is leaving and announces {VIP} (low preference): "), left
@@ -280,8 +280,8 @@ def test_leave_and_join(cluster):
     wait_for(lambda: "director d1 takes no traffic" in d2.screen(), 10, "d2 misses it")
     d1.start()
     wait_for(lambda: d1.status()["cluster"]["membership"] == "left" and "2 of 2 servers" in d1.screen("web"), 30, "the order lasts")
-    assert signals(d1.node) == {} and "lvsctl join" in d1.screen()
-    assert lvsctl(d1, "join").stdout == f"d1 announces {VIP}\n" and signals(d1.node) == {VIP: (100, 109)}
+    assert signals(d1.node) == {} and "lvsctl return" in d1.screen()
+    assert lvsctl(d1, "return").stdout == f"d1 announces {VIP}\n" and signals(d1.node) == {VIP: (100, 109)}
 
     d2.accept(d2.config.read_text().replace('"all"', '"any"'))
     wait_for(lambda: "announce of web differs" in d1.screen(), 10, "d1 warns of the configuration")
@@ -291,7 +291,8 @@ def test_traffic_that_stays_does_not_hold_a_director(cluster):
     d1 = member(cluster, "d1", 'leave_timeout = "4s"\n')
     wait_for(lambda: level(d1) == "announced", 30, "d1 announces")
     cluster["c1"].run(["ip", "route", "add", VIP, "via", D1])
-    cluster["c1"].start("client", ["sh", "-c", f"while :; do curl -s --max-time 5 http://{VIP}/; sleep 0.1; done"])
+    client = cluster["c1"].start("client", ["curl", "-sN", "--rate", "50/s", f"http://{VIP}/?[1-100000]"])
+    wait_for(client.output, 20, "the client gets answers")
     left = lvsctl(d1, "leave", "--force")
     assert left.returncode == 0 and re.search(r"d1 has left: waited \d+s in vain", left.stdout), left
     assert signals(d1.node) == {}

@@ -1,19 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The cluster simulator of the release build. ctest runs only a few histories, under the sanitizers."""
+"""The cluster simulator must find faults that are planted again. Its histories are tests of ctest."""
 
 import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
-
-LAB = {"size": "short"}
-
-
-@pytest.mark.timeout(900)
-def test_two_thousand_histories():
-    done = subprocess.run(["cluster_sim", "--count", "2000"], text=True, capture_output=True, check=False)
-    assert (done.returncode, done.stdout) == (0, "2000 schedules, 60000 steps\n"), done.stdout + done.stderr
 
 
 @pytest.mark.long

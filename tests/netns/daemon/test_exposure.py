@@ -5,9 +5,9 @@ import json
 import re
 import subprocess
 
-from labkit.paths import BUILD, ROOT
+from labkit.paths import ROOT, bin_dir
 
-UNIT = BUILD / "release/systemd/lvsd.service"
+UNIT = bin_dir().parent / "systemd/lvsd.service"
 
 
 def analyze(*options):

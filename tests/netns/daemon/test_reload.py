@@ -12,7 +12,7 @@ import pytest
 
 from labkit import topology
 from labkit.director import Director
-from labkit.routers import config, holds, instance
+from labkit.routers import STEADY, config, holds, instance, steady_pair, took_over, wait_holds
 from labkit.waiting import wait_for
 
 SERVER = "127.0.0.1:8001"
@@ -127,12 +127,10 @@ def test_a_reload_applies_the_checkers_user(director):
 
 def test_a_failover_outlives_a_reload_that_starts_the_router_again(make_cluster):
     cluster = make_cluster(topology.dr(directors=2, servers=0, clients=1))
-    first, second = Director(cluster["d1"], config(150, interval="500ms")).start(), Director(cluster["d2"], config(100, interval="500ms")).start()
-    first.wait_routers("master")
-    second.wait_routers("backup")
+    first, second = steady_pair(cluster)
     ctl(first, "failover")
     second.wait_routers("master")
-    first.accept(config(150, interval="500ms", extra=f'source4 = "{first.node.address()}"'))
+    first.accept(config(150, interval=STEADY, extra=f'source4 = "{first.node.address()}"'))
     wait_for(lambda: first.log().count("from=initialize to=backup") == 2, 20, "the router has started again")
     wait_for(lambda: instance(first)["state"] == "master" or instance(first)["adverts_received"] > 4, 20, "it could have preempted")
     assert instance(first)["yields"] and holds(second.node)
@@ -142,7 +140,8 @@ def test_a_rename_keeps_the_role_and_the_hold(node):
     director = Director(node, config(150)).start()
     director.wait_routers("master")
     director.accept(config(150).replace(".web]", ".front]"))
-    assert holds(node) and instance(director, "front")["transitions"] == 1
+    wait_holds(node)
+    assert took_over(director, 1, "front")
     ctl(director, "hold", "front")
     director.accept(config(150))
     assert instance(director)["held"]
@@ -380,7 +379,7 @@ def test_routers_that_cannot_start_raise_an_alert(director):
 
 def test_a_stop_does_not_wake_the_warden(node):
     for _ in range(10):
-        director = Director(node, config(150)).start()
+        director = Director(node, config(150, interval="50ms")).start()
         director.wait_routers("master")
         assert director.stop() == 0
         assert not node.pids() and "its warden" not in director.log()

@@ -159,7 +159,7 @@ def test_a_guarded_api(site):
             for path in ("/lb-health", "/internal/x", "/admin/") for source in (CLIENTS[0], OFFICE)] == [200, 200, 403, 403, 403, 200]
     assert [site.ask(80, source=CLIENTS[1]).status for _ in range(25)] == [200] * 20 + [429] * 5
     assert {site.ask(80, source=source).status for source in (CLIENTS[0], *[OFFICE] * 25)} == {200}
-    wait_for(lambda: site.ask(80, source=CLIENTS[1]).status == 200, 21, "the client is served again")
+    wait_for(lambda: site.ask(80, source=CLIENTS[1]).status == 200, 60, "the client is served again", 0.2)
 
 
 # ---- the same requests through HAProxy
@@ -227,7 +227,8 @@ def compare(site, text: str, dice, ports, count: int, with_server=True) -> set:
                                                    ("guarded-api", (80,), {200, 403})])
 def test_a_case_treats_random_requests_as_haproxy_does(site, name, ports, statuses):
     """Which of two equal servers has its turn does not count. Nor does the rate, which HAProxy counts differently."""
-    assert compare(site, re.sub(r"gt 20\b", "gt 2000", case(name)), random.Random(name), ports, 150, with_server=False) >= statuses
+    text = re.sub(r"gt 20\b", "gt 2000", case(name)).replace("inter 300ms", "inter 1m")  # it also limits the connect of HAProxy's checks
+    assert compare(site, text, random.Random(name), ports, 150, with_server=False) >= statuses
 
 
 @pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 200), marks=[pytest.mark.long, pytest.mark.timeout(900)])], ids=str)

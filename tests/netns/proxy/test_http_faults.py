@@ -2,7 +2,9 @@
 """HTTP as real programs speak it: servers that close, answer early or write sloppy responses, and clients that stall."""
 
 import json
+import os
 import re
+import signal
 import socket
 import time
 from contextlib import suppress
@@ -12,6 +14,7 @@ from h2.errors import ErrorCodes
 
 from labkit.waiting import wait_for
 from _scripted import FRONT, chunk, one_test, running_site, shared_site, site, soon  # noqa: F401 (fixtures)
+from netns.proxy.test_proxy import state_of
 
 LAB = {"size": "short"}
 
@@ -39,6 +42,25 @@ def test_the_first_post_of_a_client_gets_a_new_connection(site, version, method)
     assert served.answer().body == b"ab" and exchange.result().status == 200
 
 
+@every_client
+@pytest.mark.parametrize("is_read", [False, True], ids=["unread", "read"])
+def test_a_later_post_is_not_repeated(site, version, is_read):
+    service = site.service()
+    client = service.client(version)
+    idle = service.get(client)
+    exchange, served = client.request("POST", body=b"ab"), service.server.next()
+    if is_read:
+        served.result()
+    served.close()
+    if version == "http2":
+        assert exchange.result().reset_code or exchange.status == 502
+        assert not is_read or exchange.reset_code != ErrorCodes.REFUSED_STREAM
+    else:
+        assert client.is_closed() if served is idle else client.result().status == 502
+    service.get(service.client())
+
+
+@pytest.mark.full  # the POST must follow within a second, and the server must close within 250 ms
 @every_client
 @pytest.mark.parametrize("is_read", [False, True], ids=["unread", "read"])
 def test_a_later_post_fails_as_it_would_without_a_proxy(site, version, is_read):
@@ -397,6 +419,7 @@ def test_a_stalled_call_delays_no_other(site, staller):
     assert sender.unsent and receiver.reset_code is None, "the stalled call still waits"
 
 
+@pytest.mark.full  # an idle server connection closes after 4 s
 def test_the_second_round_of_a_burst_opens_no_connection(site):
     service = site.service()
     clients = [service.client("http2") for _ in range(4)]
@@ -525,7 +548,10 @@ def test_max_header_size_has_a_limit(site):
 
 @pytest.mark.parametrize("style", ["off", "text", "json"])
 def test_every_failure_is_logged_with_its_server_and_reason(site, style):
-    service = site.service(route='timeout = "2s"', keys=f'access_log = "{style}"')
+    service = site.service()
+    servers = f'servers = ["{service.server.address}"]'
+    site.configure(service.name, f'address = "{FRONT}:{service.port}"\naccess_log = "{style}"\n'
+                                 f'routes = [{{ {servers} }}, {{ path = "/silent", timeout = "1s", {servers} }}]')
 
     def reason_of(path: str, status: int, act) -> str:
         client = service.client().request(path=path)
@@ -554,6 +580,24 @@ def test_every_failure_is_logged_with_its_server_and_reason(site, style):
     reasons.append(reason_of("/refused", 503, lambda: None))
     assert all(reasons) and len(set(reasons)) == len(reasons), reasons
     assert style != "off" or not re.search(rf"\b{service.name}\b.*/ordinary", site.director.log())
+
+
+def test_a_response_that_arrives_while_the_proxy_is_stopped_is_in_time(fresh_site):
+    service = fresh_site.service(route='timeout = "4s"')
+    (worker,) = fresh_site.director.children("lvsd-proxy")
+    exchange, served = service.client().request(), service.server.next()
+    stopped, end = (fresh_site.director.process.pid, worker), time.monotonic() + 4  # lvsd would replace a silent worker
+    try:
+        for pid in stopped:
+            soon(lambda: state_of(pid) == "S", "the process waits for events")
+            os.kill(pid, signal.SIGSTOP)
+            soon(lambda: state_of(pid) == "T", "the process has stopped")
+        served.answer()
+        wait_for(lambda: time.monotonic() > end, 10, "the timeout has passed")
+    finally:
+        for pid in stopped:
+            os.kill(pid, signal.SIGCONT)
+    assert exchange.result().status == 200
 
 
 def test_a_503_of_the_queue_is_logged_with_its_reason(site):

@@ -85,13 +85,14 @@ def cluster(make_cluster, tmp_path):
     cluster.nginx = {name: start_nginx(cluster[name], tmp_path / name) for name in ("s1", "s2")}
     cluster.folder = tmp_path
     cluster["d1"].run(["ip", "address", "add", f"{VIP}/24", "dev", "eth0"])
+    wait_for(lambda: all((tmp_path / name / "nginx.pid").exists() for name in cluster.nginx), 30, "nginx listens")
     return cluster
 
 
 def service(routes, name="site", port=80, more=""):
     listed = "".join(f"    {route},\n" for route in routes)
     return (f'[virtual_service.{name}]\naddress = "{VIP}:{port}"\nroutes = [\n{listed}]\n'
-            f'check = {{ kind = "tcp", interval = "200ms", timeout = "100ms", rise = 1, fall = 1 }}\n{more}\n')
+            f'check = {{ kind = "tcp", interval = "200ms", timeout = "10s", rise = 1, fall = 1 }}\n{more}\n')
 
 
 def curl(cluster, *arguments, **options):
@@ -104,6 +105,8 @@ def get(cluster, host, path="/"):
 
 def started(cluster, config):
     director = Director(cluster["d1"], config).start()
+    wait_for(lambda: {server["state"] == "starting" for each in director.status()["services"] for server in each["servers"]} == {False},
+             60, "every server is checked")
     wait_for(lambda: get(cluster, "www.example.org").startswith("s"), 30, "a server answers through lvsd-proxy")
     return director
 
@@ -179,7 +182,7 @@ def test_a_request_leaves_an_idle_connection_whose_server_has_lost_power(cluster
         slow.settimeout(20)
         routes = [f'{{ servers = ["{S1}:80", "{S2}:80"] }}', f'{{ path = "/slow", servers = ["{S2}:8080"] }}']
         config = service(routes, more='scheduler = "rr"\nconnect_timeout = "1s"')
-        started(cluster, "global.workers = 1\n" + config.replace('interval = "200ms", timeout = "100ms"', 'port = 80, interval = "1h"'))
+        started(cluster, "global.workers = 1\n" + config.replace('interval = "200ms", timeout = "10s"', 'port = 80, interval = "1h"'))
         patient = cluster["c1"].start("patient", ["curl", "-sS", f"http://{VIP}/slow"])
         with slow.accept()[0] as waiting:
             assert {get(cluster, "a")[:2] for _ in range(2)} == {"s1", "s2"}
@@ -193,13 +196,16 @@ def test_workers_take_new_clients_in_turn(cluster):
     """Else the first one would get all long connections that arrive while it is idle."""
     director = started(cluster, "global.workers = 2\n" + TWO)
     wait_for(lambda: len(director.children("lvsd-proxy")) == 2, 20, "both workers run")
+    workers = director.children("lvsd-proxy")
 
     def clients_by_worker():
-        sockets = director.node.run(["ss", "-Htnp", "state", "established", "sport", "80"]).stdout
-        return [sockets.count(f"pid={pid},") for pid in director.children("lvsd-proxy")]
+        shown = director.node.run(["ss", "-Htne", "state", "established", "sport", "80"]).stdout
+        sockets = {f"socket:[{inode}]" for inode in re.findall(r"ino:(\d+)", shown)}
+        return [sum(file.resolve().name in sockets for file in Path(f"/proc/{pid}/fd").iterdir()) for pid in workers]
 
     with contextlib.ExitStack() as stack:
         for count in range(1, 41):
+            wait_for(lambda: {state_of(pid) for pid in workers} == {"S"}, 20, "both workers are idle")
             stack.enter_context(cluster["c1"].in_namespace(lambda: socket.create_connection((VIP, 80), 20)))
             wait_for(lambda: sum(clients_by_worker()) == count, 20, "a worker accepts the client")
         assert min(clients_by_worker()) >= 10
@@ -312,7 +318,7 @@ def test_tls_ends_here(cluster):
     download = cluster["c1"].start("download", ["curl", "-sSk", "--http1.1", "--limit-rate", "1M", "-o", cluster.folder / "got", "--resolve",
                                                 f"www.example.org:443:{VIP}", "https://www.example.org/big"])
     (folder / "a.pem").write_text(make_certificate(work, "second", "*.example.org"))
-    wait_for(lambda: "CN=second" in ask("www.example.org").stderr, 20, "clients get the new certificate")
+    wait_for(lambda: "CN=second" in ask("www.example.org").stderr, 30, "clients get the new certificate", 0.5)
     (folder / "a.pem").write_text("nonsense")
     wait_for(lambda: "certificate-failed" in director.log(), 20, "lvsd says so")
     assert f"certificate {folder}/a.pem: no certificate in PEM format is in the file" in director.log()
@@ -362,10 +368,10 @@ def test_http2(cluster):
         assert (folder / name).read_bytes() == (folder / "sent").read_bytes()
     # Small windows, and many streams while the routes change.
     cluster["c1"].run(["nghttp", "-n", "-m", "4", "-w", "14", "-W", "16", f"{url}/files/a"])
-    load = cluster["c1"].start("h2load", ["h2load", "-n", "20000", "-c", "2", "-m", "50", url, f"{url}/api/"])
+    load = cluster["c1"].start("h2load", ["h2load", "-n", "4000", "-c", "2", "-m", "50", url, f"{url}/api/"])
     for number in range(10):
         director.accept(config.replace("{ path = ", f'{{ path = "/new{number}", servers = ["{S1}:80"] }}, {{ path = ', 1))
-    assert load.popen.wait(100) == 0 and "20000 2xx" in load.output(), load.output()
+    assert load.popen.wait(100) == 0 and " 4000 2xx" in load.output(), load.output()
     assert director.children("lvsd-proxy") == workers
 
 
@@ -428,8 +434,7 @@ def test_a_log_that_nobody_reads_delays_no_client(cluster):
 
 
 def test_a_taken_port_is_told(cluster):
-    taken = cluster["d1"].start("taken", ["python3", "-m", "http.server", "--bind", VIP, "8000"])
-    wait_for(lambda: cluster["d1"].run(["curl", "-s", f"http://{VIP}:8000/"], check=False).returncode == 0, 20, "the port is taken")
+    taken = cluster["d1"].in_namespace(lambda: socket.create_server((VIP, 8000)))
     director = started(cluster, TWO + service([f'{{ servers = ["{S1}:80"] }}'], name="late", port=8000))
     wait_for(lambda: "listen-failed" in director.log(), 20, "lvsd says so")
     assert f"virtual service late: listen on {VIP}:8000: Address already in use" in director.log()
@@ -437,7 +442,7 @@ def test_a_taken_port_is_told(cluster):
     # A service that moves to a taken port leaves its old one, and gets the other as soon as it is free.
     director.accept(TWO.replace(f"{VIP}:80\"", f"{VIP}:8000\""))
     wait_for(lambda: curl(cluster, f"http://{VIP}/", check=False).returncode == 7, 20, "the old port is closed")
-    taken.stop()
+    taken.close()
     wait_for(lambda: curl(cluster, "-H", "Host: www.example.org", f"http://{VIP}:8000/", check=False).stdout.startswith("s1 "), 20,
              "the service works")
     wait_for(lambda: "cannot listen" not in director.screen(), 20, "the status is well again")

@@ -7,6 +7,7 @@ import re
 import select
 import tty
 
+import pytest
 from labkit.director import Director
 from labkit.waiting import wait_for
 from netns.proxy.test_proxy import S1, S2, VIP, cluster, curl, get, service  # noqa: F401
@@ -21,7 +22,7 @@ def test_a_route_uses_its_backup_while_another_route_has_a_server(cluster):
     backup = f'{{ address = {TWO}, tier = 1 }}'
     director = start(cluster, service([f'{{ host = "a", servers = ["{S1}:82", {backup}] }}', f"{{ servers = [{ONE}, {backup}] }}"]))
     lvsctl(director, "disable", f"site/{S1}:82")
-    wait_for(lambda: get(cluster, "a").startswith("s2 "), 10, "the backup serves its route")
+    wait_for(lambda: get(cluster, "a").startswith("s2 "), 30, "the backup serves its route")
     assert {get(cluster, "b")[:2] for _ in range(4)} == {"s1"}
     assert director.servers("site")[f"{S2}:80"] == "up"
     assert f"It goes to {S2}:80." in lvsctl(director, "trace", "http://a/")
@@ -39,23 +40,24 @@ def test_a_drain_keeps_sticky_sessions_until_it_ends(cluster):
     (own,) = names("-b", jar, "-c", jar)
     server, other = (f"{S1}:80", "s2") if own == "s1" else (f"{S2}:80", "s1")
     lvsctl(director, "drain", f"site/{server}", "--timeout", "10m")
-    wait_for(lambda: "0 connections left" in lvsctl(director, "trace", "http://a/"), 10, "the drain has counted the requests")
+    wait_for(lambda: "0 connections left" in lvsctl(director, "trace", "http://a/"), 30, "the drain has counted the requests")
     assert (names(), names("-b", jar), director.servers("site")[server]) == ({other}, {own}, "draining")
     assert "unless the cookie to names one that is up or drains" in lvsctl(director, "trace", "http://a/")
     lvsctl(director, "drain", f"site/{server}", "--wait")
-    wait_for(lambda: names("-b", jar) == {other}, 10, "the session has moved")
+    wait_for(lambda: names("-b", jar) == {other}, 30, "the session has moved")
 
 
-def test_twenty_thousand_routes(cluster):
+@pytest.mark.parametrize("count", [1000, pytest.param(20000, marks=pytest.mark.full)])
+def test_many_routes(cluster, count):
     def routes(server):
-        return service([f'{{ path = "/app{i}/", servers = [{server if i == 19999 else (ONE, TWO)[i % 2]}] }}' for i in range(20000)])
+        return service([f'{{ path = "/app{i}/", servers = [{server if i == count - 1 else (ONE, TWO)[i % 2]}] }}' for i in range(count)])
 
     director = start(cluster, routes(ONE))
-    wait_for(lambda: get(cluster, "a", "/app19999/x").startswith("s1 "), 30, "the last route works")
+    wait_for(lambda: get(cluster, "a", f"/app{count - 1}/x").startswith("s1 "), 30, "the last route works")
     director.accept(routes(TWO))
-    wait_for(lambda: get(cluster, "a", "/app19999/x").startswith("s2 "), 30, "the last route has changed")
-    assert len(director.status()["services"][0]["routes"]) == 20000
-    assert f"It goes to {S1}:80." in lvsctl(director, "trace", "http://a/app19998/")
+    wait_for(lambda: get(cluster, "a", f"/app{count - 1}/x").startswith("s2 "), 30, "the last route has changed")
+    assert len(director.status()["services"][0]["routes"]) == count
+    assert f"It goes to {S1}:80." in lvsctl(director, "trace", f"http://a/app{count - 2}/")
 
 
 def test_the_number_of_workers_follows_the_affinity_or_the_key(cluster):
@@ -68,7 +70,8 @@ def test_the_number_of_workers_follows_the_affinity_or_the_key(cluster):
     wait_for(lambda: get(cluster, "a").startswith("s1 "), 20, "the service works")
     (worker,) = director.children("lvsd-proxy")
     director.accept("[global]\nworkers = 3\n" + site)
-    assert director.children("lvsd-proxy") == [worker] and "only after a restart" in director.log()
+    assert director.children("lvsd-proxy") == [worker]
+    wait_for(lambda: "only after a restart" in director.log(), 20, "lvsd says so")
     director.restart()
     wait_for(lambda: len(director.children("lvsd-proxy")) == 3, 20, "the next lvsd has three workers")
 

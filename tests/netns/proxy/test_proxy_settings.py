@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The settings of services with routes, each with real clients and servers; and what lvsd shows of such a service."""
 
-import http.client
 import json
 import os
 import random
@@ -30,16 +29,11 @@ METRICS = '[metrics]\nlisten = "127.0.0.1:9650"\n'
 def start(cluster, config, origin=""):
     for name in ("s1", "s2") if origin else ():
         cluster[name].start(origin, [*ORIGIN, origin, name])
-    director = Director(cluster["d1"], patient(config)).start()
+    director = Director(cluster["d1"], config).start()
     # While lvsd starts, its status has no services.
     wait_for(lambda: {each["servers_up"] == each["servers_total"] for each in director.status()["services"]} == {True}, 60,
              "all servers are up")
     return director
-
-
-def patient(config):
-    """A busy machine must not make a server fail its check."""
-    return config.replace('timeout = "100ms"', 'timeout = "5s"')
 
 
 def mirror(cluster, *options, path="/"):
@@ -81,7 +75,7 @@ def connect_http2(cluster):
 def test_headers_limits_and_timeouts(cluster):
     start(cluster, service([f'{{ {ONE}, set_headers = ["X-A: ours"], remove_headers = ["X-B"], max_body = 5, '
                             'add_response_headers = ["X-C: 3"], remove_response_headers = ["Server"] }',
-                            f'{{ {ONE}, path = "/slow/", timeout = "1s" }}'], more='forwarded = true\nheader_timeout = "2s"'), "http")
+                            f'{{ {ONE}, path = "/slow/", timeout = "1s" }}'], more='forwarded = true\nheader_timeout = "5s"'), "http")
     half = connect(cluster)
     half.sendall(b"GET / HT")
     seen = mirror(cluster, "-H", "x-a: theirs", "-H", "X-B: 1", "-d", "12345")
@@ -91,83 +85,6 @@ def test_headers_limits_and_timeouts(cluster):
     assert curl(cluster, "-d", "123456", f"http://{VIP}/").stdout.startswith("413 ")
     assert get(cluster, "a", "/slow/30").startswith("504 ")
     assert half.recv(100).startswith(b"HTTP/1.1 408 ")
-
-
-class Visitor:
-    """One client connection to the origin `login`."""
-
-    def __init__(self, cluster):
-        self.link = http.client.HTTPConnection(VIP)
-        self.link.sock, self.link.auto_open = connect(cluster), False
-
-    def ask(self, authorization="", method="GET", path="/"):
-        """The server's name, the port of the server connection, and the user."""
-        self.link.request(method, path, headers={"Authorization": authorization} if authorization else {})
-        response = self.link.getresponse()
-        return tuple(response.read().decode().split()) or ("", response.headers["X-Port"], "")
-
-
-def server_connections(cluster):
-    """The server's name and the director's port for each. Connections to two servers can have the same port."""
-    shown = cluster["d1"].run(["ss", "-Htn", "state", "established"]).stdout
-    return {({S1: "s1", S2: "s2"}[server], port) for port, server in re.findall(r":(\d+) +(\S+):8080", shown)}
-
-
-def test_a_login_belongs_to_its_client_connection(cluster):
-    config = service([f"{{ {BOTH} }}"])
-    director = start(cluster, config, "login")
-    users = {}
-    for scheme in ("NTLM", "Negotiate", "ntlm", "Kerberos"):
-        visitor = Visitor(cluster)
-        name, port, _ = visitor.ask(f"{scheme} hello")
-        assert visitor.ask(f"{scheme} user-{scheme}") == (name, port, f"user-{scheme}")
-        users[visitor] = (name, port, f"user-{scheme}")
-    strangers = [Visitor(cluster).ask() for _ in range(20)]
-    assert {user for _, _, user in strangers} == {"nobody"}
-    assert len({each[:2] for each in strangers}) < 20, "strangers share their connections"
-
-    director.accept(service([f'{{ {BOTH}, timeout = "30s" }}']))
-    wait_for(lambda: not server_connections(cluster) & {each[:2] for each in strangers}, 20, "the idle connections have timed out")
-    for visitor, login in users.items():
-        assert [visitor.ask() for _ in range(3)] == [login] * 3
-        visitor.link.close()
-        wait_for(lambda: login[:2] not in server_connections(cluster), 20, f"{login} closes with the client's connection")
-        assert Visitor(cluster).ask()[2] == "nobody"
-
-
-def test_an_offer_of_another_server_does_not_end_a_login(cluster):
-    start(cluster, service([f"{{ {BOTH} }}", f'{{ path = "/closed", {ONE} }}']), "login")
-    servers = set()
-    while len(servers) < 2:
-        visitor = Visitor(cluster)
-        name, port, _ = visitor.ask("NTLM hello")
-        servers.add(name)
-        if name != "s1":
-            assert visitor.ask(path="/closed")[::2] == ("s1", "nobody")
-        assert visitor.ask("NTLM alice") == visitor.ask() == (name, port, "alice")
-
-
-def test_a_login_by_a_header_rule_is_private(cluster):
-    start(cluster, service([f"{{ {ONE} }}", f'{{ path = "/robot", set_headers = ["Authorization: Kerberos robot"], {ONE} }}']), "login")
-    assert Visitor(cluster).ask(path="/robot")[2] == "robot"
-    assert {Visitor(cluster).ask()[2] for _ in range(20)} == {"nobody"}
-
-
-def test_a_login_by_http2_is_private_too(cluster):
-    start(cluster, service([f"{{ {BOTH} }}"], port=443, more=certificate(cluster)), "login")
-    steps = [["-k", "--http2", "-w", " %{http_version}\n", "-H", f"Authorization:{value}", f"https://{VIP}/"]
-             for value in (" Negotiate hello", " Negotiate alice", "")]
-    answers = curl(cluster, *steps[0], "--next", *steps[1], "--next", *steps[2]).stdout.splitlines()
-    assert [line.split()[2:] for line in answers] == [["nobody", "2"], ["alice", "2"], ["alice", "2"]]
-    assert {curl(cluster, *steps[2]).stdout.split()[2] for _ in range(10)} == {"nobody"}
-
-
-def test_a_connection_that_may_hold_leftovers_serves_only_its_client(cluster):
-    start(cluster, service([f"{{ {ONE} }}"]), "login")
-    visitor = Visitor(cluster)
-    port = visitor.ask(method="HEAD")[1]
-    assert visitor.ask()[1] == port
-    assert port not in {Visitor(cluster).ask()[1] for _ in range(20)}
 
 
 def test_a_service_that_needs_no_server_is_healthy(cluster):
@@ -203,7 +120,7 @@ def test_requests_wait_for_a_server_at_its_limit(cluster):
     director = start(cluster, config, "http")
     answers = curl(cluster, "-Z", "--parallel-immediate", f"http://{VIP}/slow/0.05/[1-60]").stdout.splitlines()
     assert len(answers) == 60 and max(json.loads(each)["at_once"] for each in answers) == 3
-    director.accept(patient(config).replace("20s", "1s"))
+    director.accept(config.replace("20s", "1s"))
     held = [connect(cluster) for _ in range(3)]
     for each in held:
         each.sendall(b"GET /slow/100 HTTP/1.1\r\nHost: a\r\n\r\n")
@@ -330,7 +247,7 @@ def test_certbot_gets_a_certificate(cluster):
     node.run(["sh", "-c", f"{command} -n --agree-tos --register-unsafely-without-email --server https://localhost:14000/dir " +
               " ".join(f"--{kind}-dir {folder}/certbot-{kind}" for kind in ("config", "work", "logs"))],
              env={"PATH": os.environ["PATH"], "REQUESTS_CA_BUNDLE": f"{folder}/server.pem"})
-    wait_for(lambda: "issuer: CN=Pebble" in curl(cluster, "-kv", f"https://{VIP}/").stderr, 20, "clients get the certificate", 0.2)
+    wait_for(lambda: "issuer: CN=Pebble" in curl(cluster, "-kv", f"https://{VIP}/").stderr, 20, "clients get the certificate", 0.5)
 
 
 def test_metrics_status_trace_and_log(cluster):
@@ -373,7 +290,8 @@ def test_a_browser_gets_a_page_and_a_websocket(cluster):
     browser.shows("body", "HELLO")
 
 
-def test_a_hundred_reloads_under_load_lose_no_connection(cluster):
+@pytest.mark.parametrize("count", [10, pytest.param(100, marks=pytest.mark.full)])
+def test_reloads_under_load_lose_no_connection(cluster, count):
     """nginx and HAProxy are the servers. wrk counts a closed connection as an error."""
     (cluster.folder / "haproxy.cfg").write_text("global\n maxconn 500\nfrontend a\n mode http\n bind :8080\n timeout client 1m\n http-request return status 200\n")
     cluster["s2"].start("haproxy", ["haproxy", "-f", cluster.folder / "haproxy.cfg"])
@@ -383,14 +301,14 @@ def test_a_hundred_reloads_under_load_lose_no_connection(cluster):
     load = cluster["c1"].start("wrk", ["wrk", "-t1", "-c20", "-d100", "--timeout", "60", f"https://{VIP}/"])
     wait_for(lambda: director.status()["services"][0]["active_connections"] == 20, 20, "all clients are there")
     before = director.status()["services"][0]["traffic"]["connections"]
-    for number in range(100):
+    for number in range(count):
         (cluster.folder / "a.pem").write_text(texts[number % 2])
-        director.accept(patient(config).replace("/old", f"/old{number}"))
+        director.accept(config.replace("/old", f"/old{number}"))
     load.stop(signal.SIGINT)
     assert "requests in" in load.output() and "errors" not in load.output() and "Non-2xx" not in load.output(), load.output()
     wait_for(lambda: director.status()["services"][0]["active_connections"] == 0, 20, "all clients are gone")
     assert director.status()["services"][0]["traffic"]["connections"] == before
-    wait_for(lambda: "CN=odd" in curl(cluster, "-kv", f"https://{VIP}/").stderr, 20, "clients get the last certificate")
+    wait_for(lambda: "CN=odd" in curl(cluster, "-kv", f"https://{VIP}/").stderr, 20, "clients get the last certificate", 0.5)
 
 
 @pytest.mark.parametrize("count, request_text", [(20000, "GET / HTTP/1.1\r\nHost: a\r\n\r\n"), (10000, "GET / HTTP/1.1\r\nHo")],

@@ -110,7 +110,7 @@ def test_keys_in_files_of_their_own(node):
     wait_for(lambda: "does not belong" in director.log(), 30, "lvsd has read the certificate")
     assert label(node, "b.org") == "old"
     (node.directory / "tls/next/key").replace(node.directory / "tls/b.key")
-    wait_for(lambda: label(node, "b.org") == "new", 30, "lvsd has read the key")
+    wait_for(lambda: label(node, "b.org") == "new", 30, "lvsd has read the key", 0.5)
 
 
 def test_another_director_gets_the_key_too(cluster):

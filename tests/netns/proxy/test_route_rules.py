@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The rules of routes with real servers: paths, limits, TLS on both sides, servers from DNS, and the server that is bad."""
 
+import re
 import signal
 import ssl
 import subprocess
@@ -72,7 +73,8 @@ def spellings() -> list[str]:
             for name in ("admin", "%61dmi%6E") if (start + first).startswith("/")]
 
 
-def test_no_spelling_of_a_denied_path_reaches_nginx_apache_or_node(site):
+@pytest.mark.parametrize("step", [5, pytest.param(1, marks=pytest.mark.full)])
+def test_no_spelling_of_a_denied_path_reaches_nginx_apache_or_node(site, step):
     for path, text in (("admin/secret", "top secret"), ("public/a b", "open")):
         (site.folder / "www" / path).parent.mkdir(parents=True)
         (site.folder / "www" / path).write_text(text)
@@ -86,11 +88,13 @@ def test_no_spelling_of_a_denied_path_reaches_nginx_apache_or_node(site):
     routes = ",".join(f'{{ host = "{name}", servers = ["{address}:8080"] }}, {{ host = "{name}", path = "/admin/", deny = "{site.client}", '
                       f'servers = ["{address}:8080"] }}' for name, address in servers.items())
     site.run(f'check = {{ kind = "tcp", interval = "100ms" }}\nroutes = [{routes}]')
+    paths = spellings()[::step]
     for name, address in servers.items():
-        direct = [path for path in spellings() if "top secret" in mirror.ask(mirror.connect(site.cluster["d1"], address, 8080), path).text]
-        assert len(direct) > 50, f"{name} itself takes these paths for the secret"
-        assert {site.ask(path, name).status for path in direct} == {400, 403}
-        assert [path for path in spellings() if "top secret" in site.ask(path, name).text] == []
+        direct = [path for path in paths if "top secret" in mirror.ask(mirror.connect(site.cluster["d1"], address, 8080), path).text]
+        assert len(direct) > 50 // step, f"{name} itself takes these paths for the secret"
+        answers = {path: site.ask(path, name) for path in paths}
+        assert {answers[path].status for path in direct} == {400, 403}
+        assert [path for path in paths if "top secret" in answers[path].text] == []
         assert site.ask("//public/./%61%20b", name).text == "open"
 
 
@@ -302,13 +306,14 @@ def test_a_failing_and_a_slow_server_are_shown_and_then_ejected(site):
     mirror.set_statuses(site.cluster["s2"], {"*": 500, "/health": 200})
     (site.cluster["s3"].directory / "delay").write_text("1.5")
     servers = ", ".join(f'{{ address = "{getattr(site, name)}:8080", name = "web-{name}" }}' for name in ("s1", "s2", "s3"))
-    keys = f'check = {{ kind = "http", path = "/health" }}\nroutes = [{{ name = "shop", servers = [{servers}] }}]\n'
+    keys = f'check = {{ kind = "http", path = "/health", timeout = "10s" }}\nroutes = [{{ name = "shop", servers = [{servers}] }}]\n'
     metrics = '[metrics]\nlisten = "127.0.0.1:9000"'
     director = site.run(keys + metrics)
-    wait_for(lambda: load() and len(director.alerts()) == 2, 30, "both servers have an alert")
-    assert director.alerts() == [f"server-outlier: server web-{name} {getattr(site, name)}:8080 of site is far worse than its neighbours in route shop" for name in ("s2", "s3")]
+    alerts = [f"server-outlier: server web-{name} {getattr(site, name)}:8080 of site is far worse than its neighbours in route shop" for name in ("s2", "s3")]
+    wait_for(lambda: load() and director.alerts() == alerts, 60, "both servers have an alert")
     rows = {line.split()[0]: line.split() for line in reversed(director.screen("site").splitlines()) if line.startswith("web-")}
-    assert "0%" in rows["web-s1"] and "100%" in rows["web-s2"] and any(word.startswith("1.5") for word in rows["web-s3"]), rows
+    assert "0%" in rows["web-s1"] and "100%" in rows["web-s2"], rows
+    assert float(re.search(r" ([\d.]+) ?s\b", " ".join(rows["web-s3"]).partition("%")[2])[1]) >= 1.5, rows
     text = site.cluster["d1"].run(["curl", "-s", "http://127.0.0.1:9000/metrics"]).stdout
     assert f'lvsd_server_outlier{{service="site",server="{site.s2}:8080",name="web-s2",route="shop"}} 1' in text
     assert f'lvsd_server_responses_total{{service="site",server="{site.s1}:8080",name="web-s1",route="shop",status="5xx"}} 0' in text

@@ -19,6 +19,7 @@ import pytest
 from labkit import topology
 from labkit.director import Director
 from labkit.health import assert_healthy, lvsctl_of
+from labkit.routers import STEADY
 from labkit.waiting import wait_for
 from netns.proxy.test_proxy import make_certificate, restart_processes
 
@@ -160,7 +161,7 @@ def test_bytes_ends_and_resets_pass(rig):
     assert client.recv(100) == b"last words"
     assert_reset(client)
     _, client, server = rig.session()
-    wait_for(lambda: rig.cluster["d1"].run(["ss", "-Htno"]).stdout.count("keepalive") == 2, PATIENCE, "both sides have keepalive")
+    wait_for(lambda: rig.cluster["d1"].run(["ss", "-Htno"]).stdout.count("keepalive") == 2, PATIENCE, "both sides have keepalive", 0.2)
     abort(client)
     assert_reset(server)
     wait_for(lambda: director.status()["services"][0]["traffic"]["in_bytes"] > len(data), PATIENCE, "the bytes are counted")
@@ -222,7 +223,8 @@ def test_a_connection_tries_other_servers_and_waits_for_a_place(rig):
     abort(held[0][1])
     assert rig.accept()[1].recv(10) == b"early"
     director.accept(config.replace(f'"{S1}", "{S2}", ', "").replace('"1m"', '"1s"'))
-    assert_reset(rig.connect())
+    with pytest.raises(ConnectionResetError):
+        rig.connect().recv(10)
     restart_processes(director)
     assert rig.session()[0] == "s3", "the places of dead processes are free"
 
@@ -295,6 +297,7 @@ def test_a_session_that_no_lvsd_can_end_does_not_become_a_second_writer(rig):
     [warden] = director.children("lvsd-warden")
     director.process.stop(signal.SIGUSR2)
     wait_for(lambda: warden not in rig.cluster["d1"].pids(), PATIENCE, "the lease has ended")
+    director.config.write_text(service('select = "one"'))  # the usual lease outlasts the restart below
     director.start()
     rig.wait_up()
     assert set(select.select([server], [], [], PATIENCE)[0] + select.select([client], [], [], PATIENCE)[0]) == {server, client}
@@ -361,7 +364,7 @@ def test_tls_ends_here_also_if_the_server_speaks_first(rig, tmp_path):
 
 def test_a_service_follows_its_router_and_a_host_name(rig):
     vip = NETWORK.vip
-    config = (f'[virtual_router.r]\ninterface = "eth0"\nvrid = 5\nadvert_interval = "100ms"\naddresses = ["{vip}/24"]\n' +
+    config = (f'[virtual_router.r]\ninterface = "eth0"\nvrid = 5\nadvert_interval = "{STEADY}"\naddresses = ["{vip}/24"]\n' +
               service('active = "master"\nrouter = "r"\nresolve = "start"', ["db.test"], address='address = "*:5432"'))
     rig.director = Director(rig.cluster["d1"], config).start(hosts=f"{S2} db.test\n")
     wait_for(lambda: rig.server(S2)["effective_weight"], 60, "the director is master")

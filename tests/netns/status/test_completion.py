@@ -4,6 +4,7 @@
 import pytest
 
 from labkit import topology
+from labkit.cluster import Cluster
 from labkit.director import Director
 from labkit.paths import ROOT
 
@@ -23,7 +24,7 @@ servers = ["[::1]:9"]
 SERVERS = {"shop/127.0.0.1:9", "shop/127.0.0.1:10", "shop6/[::1]:9"}
 COMMANDS = {"status", "top", "services", "servers", "routers", "checks", "trace", "doctor", "watch", "plan", "apply", "drain",
             "undrain", "enable", "disable", "maintenance", "failover", "hold", "release", "weight", "config", "import", "version",
-            "leave", "join", "switchover", "certificates", "cluster", "confirm", "history", "rollback", "server",
+            "leave", "return", "switchover", "certificates", "cluster", "confirm", "history", "rollback", "server",
             "reload"}
 GLOBAL = {"--socket", "--system", "--no-pager"}
 
@@ -44,11 +45,12 @@ source {file}
 """
 
 
-@pytest.fixture
-def director(make_cluster):
-    director = Director(make_cluster(ALONE)["d1"], CONFIG).start()
-    director.wait_routers("master")
-    return director
+@pytest.fixture(scope="module")
+def director():
+    with Cluster(ALONE) as cluster:
+        director = Director(cluster["d1"], CONFIG).start()
+        director.wait_routers("master")
+        yield director
 
 
 def bash(director, line, breaks="' '"):

@@ -98,7 +98,7 @@ def test_the_guard_waits_for_force(director, tmp_path):
     assert len(servers(director)) == 5
     assert director.status()["daemon"]["config"]["last_ok"], "lvsd's own file was not refused"
     assert "--force" not in ctl(director, "apply", "--force", str(few)).stdout, "it was done"
-    wait_for(lambda: servers(director)["10.0.0.1:80"]["state"] == "up", 10, "the one that stays is up")
+    wait_for(lambda: servers(director)["10.0.0.1:80"]["state"] == "up", 30, "the one that stays is up")
 
 
 def test_overrides_hold_over_a_kill_and_expire(director, node):
@@ -118,7 +118,7 @@ def test_overrides_hold_over_a_kill_and_expire(director, node):
     assert servers(director)["10.0.0.2:80"]["effective_weight"] == 1
     ctl(director, "disable", "10.0.0.4", "--for", "300ms")
     wait_for(lambda: servers(director)["10.0.0.4:80"]["state"] == "up", 20, "the override expired")
-    assert "the override of" in director.log()
+    wait_for(lambda: "the override of" in director.log(), 20, "the log says so")
 
 
 ROUTERS = "".join(router(name, vrid, [f"192.0.2.{vrid - 31}/24"])
@@ -144,9 +144,10 @@ def test_a_hold_is_kept_over_restarts_until_it_is_taken_back(node):
     told = len(director.log())
     director.start()
     wait_for(lambda: roles(director) == held, 20, "it is held again, and the other one is not")
+    wait_for(lambda: "other is master" in director.log()[told:], 20, "the log has caught up")
     log = director.log()[told:]
     assert "outside: hold" in log and "inside: hold" in log and "other: hold" not in log
-    assert "other is master" in log and "outside is master" not in log and "inside is master" not in log
+    assert "outside is master" not in log and "inside is master" not in log
     assert ctl(director, "release", "inside").returncode == 0
     wait_for(lambda: roles(director) == masters, 20, "released as one")
     director.kill()

@@ -9,6 +9,7 @@ import pytest
 
 from labkit import topology
 from labkit.director import Member, wait_connected
+from labkit.routers import STEADY
 from labkit.waiting import wait_for
 
 NETWORK = topology.dr(directors=2, servers=0, clients=0)
@@ -17,7 +18,7 @@ CONFIG = f"""
 [virtual_router.web]
 interface = "eth0"
 vrid = 51
-advert_interval = "250ms"
+advert_interval = "{STEADY}"
 addresses = ["{NETWORK.vip}/24"]
 preferred = "d1"
 [announce]
@@ -33,7 +34,7 @@ READS = {"status": "", "top": "", "services": "", "servers": "", "routers": "", 
          "config check": "lvsd.toml", "import": "table"}
 CHANGES = {"apply": "", "confirm": "", "rollback": "", "drain": SERVER, "undrain": SERVER, "enable": SERVER, "disable": SERVER,
            "maintenance": SERVER, "weight": f"{SERVER} 5", "server add": ADDED, "server remove": ADDED, "failover": "", "hold": "",
-           "release": "", "leave": "--force", "join": "", "switchover": "", "cluster init": "", "cluster join": "none",
+           "release": "", "leave": "--force", "return": "", "switchover": "", "cluster init": "", "cluster join": "none",
            "cluster remove": "none", "cluster rekey": "", "config new": "new.toml", "reload": ""}
 WITHOUT_LVSD = {"version", "doctor", "config check", "config new", "import"}
 
@@ -41,7 +42,7 @@ WITHOUT_LVSD = {"version", "doctor", "config check", "config new", "import"}
 def commands(*group) -> set[str]:
     """The commands that --help lists. A group counts if it has options of its own."""
     shown = subprocess.run(["lvsctl", *group, "--help"], text=True, capture_output=True, check=True).stdout
-    names = re.findall(r"^  ([a-z][a-z-]*) ", shown.partition("Subcommands:")[2], re.MULTILINE)
+    names = re.findall(r"^  ([a-z][a-z-]*) ", shown.partition("Options:")[2], re.MULTILINE)
     own = {" ".join(group)} if group and (not names or "--json" in shown) else set()
     return own.union(*(commands(*group, name) for name in names))
 
@@ -133,7 +134,7 @@ def test_a_repeated_command_changes_nothing(director):
     assert not changed(director, f"drain {SERVER} --timeout 2h"), "it is drained"
     assert_changes_once(director, f"drain {SERVER} --reason deploy", f"undrain {SERVER}", "maintenance 127.0.0.1", "disable 127.0.0.1",
                         f"enable {SERVER}", "enable 127.0.0.1", f"weight {SERVER} 5", f"weight {SERVER} 6", f"weight {SERVER} reset",
-                        f"server add {ADDED}", f"server add {ADDED} --weight 3", "leave --force", "join", "hold", "release")
+                        f"server add {ADDED}", f"server add {ADDED} --weight 3", "leave --force", "return", "hold", "release")
     assert changed(director, f"disable {SERVER} --for 1h") and changed(director, f"disable {SERVER} --for 2h")
     assert changed(director, f"server remove {ADDED}")
     assert "there is no server" in failure(director, f"server remove {ADDED}")

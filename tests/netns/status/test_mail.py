@@ -14,6 +14,7 @@ import pytest
 from labkit import topology
 from labkit.director import Director
 from labkit.paths import ROOT
+from labkit.routers import STEADY
 from labkit.waiting import wait_for
 
 PROGRAM = ROOT / "lvsd/runner/mail-notify"
@@ -110,7 +111,7 @@ addresses = ["{ALONE.vip}/24"]
 [virtual_service.shop]
 address = "{ALONE.vip}:80"
 servers = ["127.0.0.1:9", {{ address = "127.0.0.1:10", checks = [] }}]
-check = {{ kind = "tcp", interval = "200ms", timeout = "100ms", fall = 1 }}
+check = {{ kind = "tcp", interval = "200ms", timeout = "10s", fall = 1 }}
 notify = ["{readable_program}", "--server", "127.0.0.1", "root"]
 """).start()
     for subject in ("web is master", "shop: 127.0.0.1:9 is down"):
@@ -130,9 +131,10 @@ def test_a_restart_of_a_healthy_director_sends_no_mail(make_cluster, readable_pr
     wait_for(lambda: "ready" in server.output(), 30, "the SMTP server listens")
     web = node.serve("web", "0.0.0.0:80")
     director = Director(node, f"""
+global.proxy_restart_lease = "10s"
 notify.events = ["vrrp-state", "service-state"]
 notify.command = ["{readable_program}", "--server", "[::1]:2525", "root"]
-virtual_router.web = {{ interface = "eth0", vrid = 51, advert_interval = "50ms", addresses = ["{ALONE.vip}/24"] }}
+virtual_router.web = {{ interface = "eth0", vrid = 51, advert_interval = "{STEADY}", addresses = ["{ALONE.vip}/24"] }}
 [virtual_service.shop]
 address = "{ALONE.vip}:81"
 forward = "proxy"

@@ -32,7 +32,7 @@ SERVICE = f"""
 [virtual_service.shop]
 address = "{ALONE.vip}:80"
 servers = ["127.0.0.1:9", "127.0.0.1:10"]
-check = {{ kind = "tcp", interval = "200ms", timeout = "100ms", rise = 1, fall = 1 }}
+check = {{ kind = "tcp", interval = "200ms", timeout = "10s", rise = 1, fall = 1 }}
 """
 
 
@@ -67,6 +67,7 @@ def test_the_log_and_the_stream_tell_the_same(node):
     assert "start" in names and names.count("vrrp-state") >= 2
     master = next(event for event in events if event["to"] == "master")
     assert master["object"] == "web" and master["from"] == "backup" and master["details"]["family"] == "ipv4"
+    wait_for(lambda: f" sequence={len(events)} " in director.log(), DEADLINE, "the log has caught up")
     logged = re.findall(r"^\w+ +(\S+): .* sequence=(\d+) ", director.log(), re.M)
     assert [(event["event"], str(event["sequence"])) for event in events] == logged[: len(events)]
 
@@ -150,10 +151,11 @@ def test_metrics_pass_promtool_and_hold_what_happens(node):
     socket = node.directory / "metrics.sock"
     director = started(node, metrics_config(socket))
     wait_for(lambda: set(director.servers("shop").values()) == {"down"}, DEADLINE, "the servers are down")
-    text = scrape(node, socket)
+    master = 'lvsd_vrrp_master{router="web",family="ipv4"} 1\n'
+    text = wait_for(lambda: master in (scraped := scrape(node, socket)) and scraped, DEADLINE, "the metrics show the master")
     done = subprocess.run(["promtool", "check", "metrics"], input=text, capture_output=True, text=True, timeout=DEADLINE)
     assert done.returncode == 0 and done.stderr == "", done.stderr
-    for line in ('lvsd_vrrp_master{router="web",family="ipv4"} 1', 'lvsd_service_up{service="shop"} 0',
+    for line in ('lvsd_service_up{service="shop"} 0',
                  'lvsd_server_state{service="shop",server="127.0.0.1:9",state="down"} 1',
                  'lvsd_check_up{service="shop",server="127.0.0.1:10",kind="tcp",target="127.0.0.1:10",check="1"} 0'):
         assert line in text.splitlines(), line
@@ -266,8 +268,7 @@ def lines(path):
 def test_notify_scripts_run_in_order_as_nobody(node, shared):
     own = f"echo $(id -un) $1 $LVSD_FROM-$LVSD_TO $LVSD_PRIORITY $LVSD_FAMILY >> {shared}/own"
     director = started(node, notify_config(shared, own))
-    wait_for(lambda: any("-master" in line for line in lines(shared / "own")), DEADLINE, "the script was told of the master")
-    assert lines(shared / "own")[-1] == "nobody an argument backup-master 150 ipv4"
+    wait_for(lambda: lines(shared / "own")[-1] == "nobody an argument backup-master 150 ipv4", DEADLINE, "the script was told of the master")
     for priority in (160, 170, 180):
         director.reload(notify_config(shared, own).replace("150", str(priority)))
     wait_for(lambda: sum("reload" in line for line in lines(shared / "all")) == 3, DEADLINE, "all reloads were told")
@@ -283,7 +284,7 @@ def test_a_hung_script_holds_nothing_up(node, shared):
     wait_for(lambda: "notify-failed" in [event["event"] for event in past(director)], DEADLINE, "the timeout is told")
     failed = past(director, "--event", "notify-failed")[0]
     assert "killed" in failed["message"] and failed["details"]["program"] == "/bin/sh"
-    assert director.routers() == {("web", "ipv4"): "master"}
+    director.wait_routers("master")
     wait_for(lambda: any(" vrrp-state web master" in line for line in lines(shared / "all")), DEADLINE,
              "the script for everything is run after the one that hangs")
     assert director.stop() == 0

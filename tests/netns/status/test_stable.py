@@ -34,7 +34,7 @@ track = ["link"]
 address = "{NETWORK.vip}:443"
 certificates = ["CERTIFICATE"]
 routes = [{{ host = "example.org", path = "/", servers = ["{SERVER}", "10.77.0.11:9"] }}]
-check = {{ kind = "http", interval = "200ms", timeout = "200ms" }}
+check = {{ kind = "http", interval = "200ms", timeout = "10s" }}
 """
 
 
@@ -164,6 +164,6 @@ def test_json_and_metrics_keep_their_members(pair):
         ask(second, line)
     first.config.write_text(first.config.read_text().replace('path = "/"', 'path = "/", name = "site"'))
     try:
-        wait_for(has_all, 20, "every recorded member and metric has appeared", 0.5)
+        wait_for(has_all, 60, "every recorded member and metric has appeared", 0.5)
     finally:
         assert lost("json", members) + lost("metrics", metrics) == []

@@ -29,7 +29,8 @@ def test_a_large_terminal_has_routes_events_and_history(make_cluster):
         wait_for(lambda: director.node.run(["curl", "-s", "127.0.0.1:8080/cart/"]) and "CONN/S OF shop" in top.text(), 20, "a chart")
         shown = top.shows("ROUTE", "new disk", "vacuum", "CONFIGURATION", "current", "q quit")
         assert re.search(r"^shop +cart +status 200 +[1-9]", shown, re.MULTILINE), shown
-        assert shown.index("vacuum") < shown.index("new disk"), "the newest event is first"
+        # The end of the first drain has its reason, too, and can come after the second drain.
+        assert shown.rindex("vacuum") < shown.rindex("new disk"), f"the newest event is first:\n{shown}"
         top.type("\r")
         shown = top.shows("d drain", "ROUTE", "EVENT")
         assert "new disk" in shown.partition("EVENT")[2] and "vacuum" not in shown, shown

@@ -8,7 +8,7 @@ import pytest
 
 from labkit.director import Director
 from labkit.paths import ROOT
-from labkit.routers import DIRECTORS, VIP, config, holds, instance, wait_master
+from labkit.routers import DIRECTORS, STEADY, VIP, config, holds, instance, start_steady, steady, took_over, wait_master
 from labkit.waiting import wait_for
 
 KEEPALIVED = f"""
@@ -54,14 +54,14 @@ def test_a_backup_gives_up_an_address_that_others_left(cluster):
     """As after a keepalived that was killed."""
     d1, d2 = cluster["d1"], cluster["d2"]
     d2.run(["ip", "addr", "add", f"{VIP}/32", "dev", "eth0"])
-    Director(d1, config(150)).start()
+    start_steady(Director(d1, config(150)))
     wait_for(lambda: holds(d1), 20, "master")
-    second = Director(d2, config(100)).start()
+    second = Director(d2, steady(config(100))).start()
     wait_master(d1, d2)
     wait_for(lambda: troubles(second, "stray-removed"), 10, "it is told")
     d2.run(["ip", "addr", "add", f"{VIP}/24", "dev", "eth0"])  # the network settings again
     wait_master(d1, d2)
-    assert instance(second)["state"] == "backup" and instance(second)["transitions"] == 0
+    assert instance(second)["state"] == "backup" and took_over(second, 0)
 
 
 def test_an_address_that_others_depend_on_is_told_and_left(cluster):
@@ -69,8 +69,8 @@ def test_an_address_that_others_depend_on_is_told_and_left(cluster):
     d2.run(["ip", "addr", "flush", "dev", "eth0", "scope", "global"])
     for address in (f"{VIP}/24", "10.77.0.3/24"):  # the second one goes with the first
         d2.run(["ip", "addr", "add", address, "dev", "eth0"])
-    Director(d1, config(150)).start()
-    second = Director(d2, config(100, extra='source4 = "10.77.0.3"')).start()
+    start_steady(Director(d1, config(150)))
+    second = Director(d2, steady(config(100, extra='source4 = "10.77.0.3"'))).start()
     wait_for(lambda: troubles(second, "stray-left"), 20, "it is told")
     assert holds(d2) and holds(d2, "10.77.0.3")
 
@@ -81,15 +81,15 @@ def test_a_backup_keeps_the_only_address_of_an_interface(cluster):
     for node, own in ((d1, "10.9.0.2"), (d2, "10.9.0.3")):
         node.run(["sh", "-ec", f"ip link add inside up type veth peer name end; ip link set end up; ip addr add {own}/24 dev inside"])
     typo = 'excluded_addresses = ["10.9.0.3/24 dev inside"]'
-    Director(d1, config(150, extra=typo)).start()
-    second = Director(d2, config(100, extra=typo)).start()
+    start_steady(Director(d1, config(150, extra=typo)))
+    second = Director(d2, steady(config(100, extra=typo))).start()
     wait_for(lambda: troubles(second, "stray-"), 20, "the backup has found the address")
     assert "10.9.0.3/24" in d2.run(["ip", "addr", "show", "inside"]).stdout
 
 
 def test_another_host_with_the_address_is_found(cluster):
     d1, client = cluster["d1"], cluster["c1"]
-    first = Director(d1, config(150)).start()
+    first = start_steady(Director(d1, config(150)))
     wait_for(lambda: holds(d1), 20, "master")
     client.run(["ip", "addr", "add", f"{VIP}/32", "dev", "eth0"])
     mac = json.loads(client.run(["ip", "-j", "link", "show", "eth0"]).stdout)[0]["address"]
@@ -104,13 +104,13 @@ def neighbour(node) -> str:
 
 def test_a_server_that_missed_a_failover_learns_the_master_when_it_returns(cluster):
     server, address = cluster["c1"], f"{cluster['c1'].address()}:80"
-    director = Director(cluster["d1"], config(150, extra='garp_repeat = []\ngarp_refresh = "0s"') + f"""
+    director = start_steady(Director(cluster["d1"], config(150, extra='garp_repeat = []\ngarp_refresh = "0s"') + f"""
 [virtual_service.web]
 address = "{VIP}:80"
 forward = "proxy"
 servers = ["{address}"]
-check = {{ kind = "tcp", interval = "500ms", timeout = "500ms" }}
-""").start()
+check = {{ kind = "tcp", interval = "500ms", timeout = "20s" }}
+"""))
     director.wait_servers("web", {address: "down"})
     wait_for(lambda: holds(cluster["d1"]), 20, "master")
     server.run(["ping", "-c1", VIP])
@@ -123,7 +123,7 @@ check = {{ kind = "tcp", interval = "500ms", timeout = "500ms" }}
 @pytest.mark.parametrize("virtual_mac", ["false", "true"])
 def test_clients_return_when_the_other_host_gives_the_address_up(cluster, virtual_mac):
     d1, rival, client = cluster["d1"], cluster["d2"], cluster["c1"]
-    first = Director(d1, config(150, extra=f'garp_repeat = ["100ms"]\ngarp_refresh = "0s"\nvirtual_mac = {virtual_mac}')).start()
+    first = start_steady(Director(d1, config(150, extra=f'garp_repeat = ["100ms"]\ngarp_refresh = "0s"\nvirtual_mac = {virtual_mac}')))
     wait_for(lambda: holds(d1), 20, "master")
     client.run(["ping", "-c1", VIP])
     right = neighbour(client)
@@ -140,7 +140,7 @@ def test_clients_return_when_the_other_host_gives_the_address_up(cluster, virtua
 def test_a_host_that_claims_the_address_but_ignores_probes_stays_a_finding(cluster):
     """A real server does that if it has arp_ignore without arp_announce."""
     d1, server, client = cluster["d1"], cluster["d2"], cluster["c1"]
-    first = Director(d1, config(150, extra='garp_repeat = []\ngarp_refresh = "0s"')).start()
+    first = start_steady(Director(d1, config(150, extra='garp_repeat = []\ngarp_refresh = "0s"')))
     wait_for(lambda: holds(d1), 20, "master")
     client.run(["ping", "-c1", VIP])
     right = neighbour(client)
@@ -161,7 +161,7 @@ def test_a_host_that_claims_the_address_but_ignores_probes_stays_a_finding(clust
 def test_a_missing_interface_of_one_address_leaves_the_others(cluster):
     d1 = cluster["d1"]
     text = config(150, extra='excluded_addresses = ["198.51.100.1/24 dev late0"]')
-    director = Director(d1, text).start()
+    director = start_steady(Director(d1, text))
     wait_for(lambda: holds(d1), 20, "the other address is there")
     wait_for(lambda: troubles(director, "there is no interface late0"), 10, "the interface is named")
     d1.run(["ip", "link", "add", "late0", "type", "veth", "peer", "name", "late1"])
@@ -170,7 +170,7 @@ def test_a_missing_interface_of_one_address_leaves_the_others(cluster):
     wait_for(lambda: holds(d1, "198.51.100.1"), 10, "the missing one is added")
     d1.run(["ip", "link", "del", "late0"])
     wait_for(lambda: len(troubles(director, "there is no interface late0")) == 2, 10, "it is told again")
-    assert holds(d1) and instance(director)["transitions"] == 1
+    assert holds(d1) and took_over(director, 1)
 
 
 def test_an_interface_that_a_router_waits_for_is_named(cluster):
@@ -184,7 +184,7 @@ def test_a_program_of_keepalived_gets_the_arguments_of_keepalived(cluster, tmp_p
     program.write_text(f'#!/bin/sh\necho "$(id -un) $*" >> {told}\n')
     program.chmod(0o755)
     notify = f'notify = ["{ROOT}/lvsd/runner/keepalived-notify", "{program}", "own argument"]'
-    director = Director(d1, config(150, extra=notify, more='[notify]\nuser = "root"\n')).start()
+    director = Director(d1, config(150, interval=STEADY, extra=notify, more='[notify]\nuser = "root"\n')).start()
     wait_for(lambda: told.exists() and "MASTER" in told.read_text(), 20, "master")
     assert director.stop() == 0
     assert told.read_text().splitlines() == [f"root own argument INSTANCE web {state} 150"

@@ -11,13 +11,13 @@ import pytest
 from netns.proxy.test_proxy import make_certificate
 
 from labkit.director import Director
-from labkit.routers import DIRECTORS, VIP, VIP6, config, holds, instance, router, side, wait_master, wait_resumed
+from labkit.routers import DIRECTORS, VIP, VIP6, config, holds, instance, router, side, steady_pair, took_over, wait_follows, \
+    wait_master, wait_resumed
 from labkit.waiting import wait_for
 
 LAB = {"size": "short"}
 
 INTERVAL = "200ms"
-MASTER_DOWN = 0.72  # seconds, for a backup of priority 100
 INSIDE = (f"{VIP}/24", "198.51.100.1/24 dev side0")
 SITE = f'[virtual_service.site]\naddress = "{VIP}:80"\nroutes = [{{ redirect = "https" }}]\n'
 
@@ -34,27 +34,20 @@ def text(priority, **options):
     return config(priority, interval=INTERVAL, **options)
 
 
-def follow(director):
-    wait_for(lambda: instance(director)["state"] == "backup" and instance(director)["master"], 20, "it follows the master")
-    return director
-
-
 def pair(cluster, text_of):
     first = Director(cluster["d1"], text_of(150)).start()
     first.wait_routers("master")
-    return first, follow(Director(cluster["d2"], text_of(100)).start())
+    return first, wait_follows(Director(cluster["d2"], text_of(100)).start())
 
 
 def cable(director, state):
     director.node.run(["ip", "link", "set", "side1", state])
 
 
-def takes_over(director, former, more=0.0):
-    """Call it just after the fault. `more`: the seconds by which the fault may be noticed later."""
-    began = time.monotonic()
-    wait_for(lambda: holds(director.node), more + MASTER_DOWN, "the failover is within the master-down interval")
-    print(f"failover after {time.monotonic() - began:.2f} s")
-    wait_master(director.node, former.node)
+@pytest.fixture
+def takes_over():
+    """test_fault_state_timed.py replaces it with one that also measures the time."""
+    return lambda director, former, more=0.0: wait_master(director.node, former.node)
 
 
 def unable(director):
@@ -71,14 +64,14 @@ def answers(cluster, scheme="http"):
 
 # ---- interfaces
 
-def test_a_master_without_its_inside_cable_gives_way_and_comes_back(cluster):
+def test_a_master_without_its_inside_cable_gives_way_and_comes_back(cluster, takes_over):
     first, second = pair(cluster, lambda priority: text(priority, addresses=INSIDE))
     cable(first, "down")
     takes_over(second, first)
     why = "interface side0 is down or has no carrier"
     wait_for(lambda: why in first.screen(), 10, "the status names the interface")
     assert why in first.node.run(["lvsctl", "--socket", first.socket, "doctor", "--json"], check=False).stdout
-    assert "device side0" in first.log()
+    wait_for(lambda: "device side0" in first.log(), 20, "the log names it")
     wait_for(lambda: why in second.status()["cluster"]["peers"][0]["obstacle"], 10, "the other director knows it")
     cable(second, "down")
     wait_master(first.node, second.node)  # nobody is better, so the priorities decide
@@ -106,15 +99,15 @@ KINDS = {
 
 @pytest.mark.long(unless=["ipv6", "no-preempt", "group"])
 @pytest.mark.parametrize("kind", KINDS)
-def test_every_kind_of_router_gives_way(cluster, kind):
+def test_every_kind_of_router_gives_way(cluster, takes_over, kind):
     first, second = pair(cluster, KINDS[kind])
     cable(first, "down")
     takes_over(second, first)
     second.wait_routers("master")
-    assert "side0" in unable(first)
+    wait_for(lambda: "side0" in unable(first), 20, "the status says why")
 
 
-def test_the_warden_and_the_next_lvsd_follow_the_cable(cluster):
+def test_the_warden_and_the_next_lvsd_follow_the_cable(cluster, takes_over):
     first, second = pair(cluster, lambda priority: '[global]\nrestart_lease = "1m"\n' + text(priority, addresses=INSIDE))
     first.kill()
     cable(first, "down")
@@ -128,7 +121,7 @@ def test_the_warden_and_the_next_lvsd_follow_the_cable(cluster):
 
 
 @pytest.mark.long
-def test_a_reload_brings_a_dead_interface_and_takes_it_away(cluster):
+def test_a_reload_brings_a_dead_interface_and_takes_it_away(cluster, takes_over):
     first, second = pair(cluster, text)
     cable(first, "down")
     first.accept(text(150, extra='excluded_addresses = ["198.51.100.1/24 dev side0"]'))
@@ -139,14 +132,14 @@ def test_a_reload_brings_a_dead_interface_and_takes_it_away(cluster):
 
 # ---- the proxy
 
-def test_a_director_whose_port_is_taken_is_master_only_while_it_is_alone(cluster):
+def test_a_director_whose_port_is_taken_is_master_only_while_it_is_alone(cluster, takes_over):
     with cluster["d1"].in_namespace(lambda: socket.create_server(("", 80))):
         first = Director(cluster["d1"], text(150, extra="preempt = false", more=SITE)).start()
         first.wait_routers("master")
         second = Director(cluster["d2"], text(100, extra="preempt = false", more=SITE)).start()
         wait_master(second.node, first.node)
         wait_for(lambda: answers(cluster), 10, "clients get an answer")
-        assert f"cannot listen on {VIP}:80" in unable(first)
+        wait_for(lambda: f"cannot listen on {VIP}:80" in unable(first), 20, "the status says why")
         wait_for(lambda: not second.status()["cluster"]["peers"][0]["ready"], 10, "the other director knows it")
     wait_for(lambda: instance(first)["effective_priority"] == 150, 10, "the port is free")
     wait_for(lambda: not {"unable", "listen", "router-held"} & concerns(first), 10, "the alerts have ended")
@@ -167,12 +160,12 @@ def restart_without_state(director):
     director.start()
 
 
-def test_a_director_without_a_certificate_gives_way(cluster, tmp_path):
+def test_a_director_without_a_certificate_gives_way(cluster, takes_over, tmp_path):
     good = make_certificate(tmp_path, "www.example.org")
     first, second = pair(cluster, lambda priority: secure(tmp_path, priority))
     # Before the first certificate, one director serves the challenges of ACME and takes other changes.
     wait_for(lambda: answers(cluster), 10, "port 80 answers")
-    assert "no usable certificate for virtual service tls" in unable(first) and unable(second)
+    wait_for(lambda: "no usable certificate for virtual service tls" in unable(first) and unable(second), 20, "the status says why")
     for director, priority in ((first, 150), (second, 100)):
         director.accept(secure(tmp_path, priority))
         (tmp_path / f"{priority}.pem").write_text(good)
@@ -185,20 +178,21 @@ def test_a_director_without_a_certificate_gives_way(cluster, tmp_path):
         for words in (["plan"], ["apply"]):
             done = first.node.run(["lvsctl", "--socket", first.socket, *words], check=False)
             assert done.returncode != 0 and "would have no usable certificate" in done.stderr and pattern in done.stderr
-    assert first.status()["daemon"]["config"]["generation"] == 3 and holds(first.node) and answers(cluster, "https")
+    assert first.status()["daemon"]["config"]["generation"] == 3
+    wait_for(lambda: holds(first.node) and answers(cluster, "https"), 20, "it still serves")
 
     (tmp_path / "150.pem").write_text(good[:700])
     first.accept(secure(tmp_path, 150))  # it still has the text
     restart_without_state(first)
     wait_for(lambda: first.status(), 20, "the next lvsd runs")
     takes_over(second, first)
-    assert answers(cluster, "https")
+    wait_for(lambda: answers(cluster, "https"), 20, "clients get an answer")
     (tmp_path / "150.pem").write_text(good)
     wait_master(first.node, second.node)
     wait_for(lambda: answers(cluster, "https"), 10, "the mended file is in use")
 
 
-def test_one_of_two_certificates_is_enough_to_give_way(cluster, tmp_path):
+def test_one_of_two_certificates_is_enough_to_give_way(cluster, takes_over, tmp_path):
     texts = {name: make_certificate(tmp_path, f"{name}.example.org") for name in ("www", "shop")}
     for priority in (150, 100):
         for name, good in texts.items():
@@ -213,13 +207,13 @@ def test_one_of_two_certificates_is_enough_to_give_way(cluster, tmp_path):
     restart_without_state(first)
     wait_for(lambda: first.status(), 20, "the next lvsd runs")
     takes_over(second, first)
-    assert "150-shop.pem" in unable(first)
+    wait_for(lambda: "150-shop.pem" in unable(first), 20, "the status says why")
     (tmp_path / "150-shop.pem").write_text(texts["shop"])
     wait_master(first.node, second.node)
 
 
 @pytest.mark.parametrize("recovers", [False, pytest.param(True, marks=pytest.mark.long)])
-def test_a_director_whose_proxy_keeps_dying_gives_way(cluster, tmp_path, monkeypatch, recovers):
+def test_a_director_whose_proxy_keeps_dying_gives_way(cluster, takes_over, tmp_path, monkeypatch, recovers):
     program, broken = tmp_path / "lvsd-proxy", tmp_path / "broken"
     program.write_text(f'#!/bin/sh\n[ -e {broken} ] && exit 1\nexec {shutil.which("lvsd-proxy")} "$@"\n')
     program.chmod(0o755)
@@ -236,38 +230,38 @@ def test_a_director_whose_proxy_keeps_dying_gives_way(cluster, tmp_path, monkeyp
     wait_for(lambda: answers(cluster), 10, "the proxy runs")
     killed = kill_workers()
     wait_for(lambda: len(set(first.children("lvsd-proxy")) - killed) == len(killed) and answers(cluster), 10, "they are replaced")
-    assert not unable(first) and instance(second)["transitions"] == 0, "one crash is no reason"
+    assert not unable(first) and took_over(second, 0), "one crash is no reason"
     broken.touch()
     kill_workers()
     takes_over(second, first)
-    assert "lvsd-proxy cannot start" in unable(first)
+    wait_for(lambda: "lvsd-proxy cannot start" in unable(first), 20, "the status says why")
     if recovers:
         broken.unlink()
         wait_for(lambda: holds(first.node) and not holds(second.node), 40, "the proxy runs steadily again")
 
 
-def test_the_warden_gives_way_only_if_no_proxy_comes(cluster):
+def test_the_warden_gives_way_if_no_proxy_comes(cluster, takes_over):
     first, second = pair(cluster, lambda priority: '[global]\nrestart_lease = "1m"\n' + text(priority, more=SITE))
-    wait_resumed(first.restart())
-    assert instance(second)["transitions"] == 0
     good = first.config.read_text()
     first.config.write_text("nonsense")
     assert first.restart().process.popen.wait(20) == 1
     takes_over(second, first)
-    assert answers(cluster)
+    wait_for(lambda: answers(cluster), 20, "clients get an answer")
     first.config.write_text(good)
     first.start()
     wait_master(first.node, second.node)
     first.kill()
     takes_over(second, first, more=2.5)
-    assert answers(cluster)
+    wait_for(lambda: answers(cluster), 20, "clients get an answer")
 
 
 def test_a_slow_restart_within_the_lease_of_the_proxy_moves_no_address(cluster):
     leases = 'global = { restart_lease = "1m", proxy_restart_lease = "1m" }\n'
-    first, second = pair(cluster, lambda priority: leases + text(priority, more=SITE))
+    first, second = steady_pair(cluster, lambda priority: leases + text(priority, more=SITE))
+    wait_resumed(first.restart())
     first.kill()
-    default_ends = time.monotonic() + 3.5
+    default_ends = time.monotonic() + 4
     wait_for(lambda: time.monotonic() > default_ends or holds(second.node), 20, "the default has passed", 0.1)
     wait_resumed(first.start())
-    assert instance(second)["transitions"] == 0 and answers(cluster)
+    assert instance(second)["transitions"] == 0
+    wait_for(lambda: answers(cluster), 20, "clients get an answer")

@@ -4,7 +4,7 @@
 import pytest
 
 from labkit.director import Director
-from labkit.routers import DIRECTORS, VIP, config, holds, instance, router, side
+from labkit.routers import DIRECTORS, VIP, config, holds, router, side, start_steady, took_over
 from labkit.waiting import wait_for
 
 LAB = {"size": "short"}
@@ -25,7 +25,7 @@ def node(make_cluster):
 
 @pytest.mark.parametrize("way", ["stop", "hold", "reload", "warden", "clean-up", "next-start"])
 def test_it_outlives_the_virtual_address(node, way):
-    director = Director(node, '[global]\nrestart_lease = "1s"\n' + CONFIG).start()
+    director = start_steady(Director(node, '[global]\nrestart_lease = "1s"\n' + CONFIG))
     wait_for(lambda: holds(node, FIRST), 20, "master")
     if way == "warden":
         director.kill()
@@ -50,12 +50,11 @@ def test_it_outlives_the_virtual_address(node, way):
 
 def test_it_is_the_source_again_when_it_comes_back(node):
     node.run(["ip", "addr", "add", f"{OWN}/24", "dev", "side0"])
-    director = Director(node, CONFIG + router("other", 52, [f"{SECOND}/24 dev side0"])).start()
-    director.wait_routers("master")
+    director = start_steady(Director(node, CONFIG + router("other", 52, [f"{SECOND}/24 dev side0"])))
     for _ in range(2):
         node.run(["ip", "addr", "del", f"{OWN}/24", "dev", "side0"])
         wait_for(lambda: holds(node, FIRST) and holds(node, SECOND), 20, "the virtual addresses are back first")
         node.run(["ip", "addr", "add", f"{OWN}/24", "dev", "side0"])
         wait_for(lambda: f"src {OWN} " in node.run(["ip", "route", "get", "198.51.100.77"]).stdout, 20, "it is the source")
         wait_for(lambda: holds(node, FIRST) and holds(node, SECOND), 20, "the virtual addresses are behind it")
-    assert instance(director)["transitions"] == 1
+    assert took_over(director, 1)

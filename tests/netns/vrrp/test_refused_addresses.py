@@ -4,7 +4,7 @@
 import pytest
 
 from labkit.director import Director
-from labkit.routers import DIRECTORS, VIP, VIP6, config, holds, instance, router, side, wait_master
+from labkit.routers import DIRECTORS, VIP, VIP6, config, holds, instance, router, side, took_over, wait_master
 from labkit.waiting import wait_for
 
 LAB = {"size": "short"}
@@ -36,11 +36,11 @@ def test_it_gives_way_once_and_comes_back(nodes, shape):
     second = Director(d2, SHAPES[shape](100, "preempt = false")).start()
     wait_master(d2, d1, INNER)
     second.wait_routers("master")
-    assert f"{INNER}: Permission denied" in first.evidence("router-failed")
+    wait_for(lambda: f"{INNER}: Permission denied" in first.evidence("router-failed"), 20, "the alert")
     if shape != "only-address":  # there the cluster link uses only side0, which leads nowhere
         wait_for(lambda: second.evidence("no-standby"), 20, "the master knows that it has no standby")
     wait_for(lambda: instance(second, family="ipv6")["adverts_sent"] > 12, 20, "it has had the time to try again")
-    assert instance(first, family="ipv6")["transitions"] == 1
+    assert took_over(first, 1, family="ipv6")
     assert not holds(d1) and not holds(d1, VIP6)
     d1.sysctl({NO_IPV6: 0})
     wait_master(d1, d2, INNER)
@@ -76,5 +76,5 @@ def test_with_read_only_sysctls_only_ipv6_has_no_virtual_mac(nodes):
                       "--config", director.config, "--socket", director.socket, "--state-dir", director.state])
     wait_for(lambda: holds(d1), 20, "it has the IPv4 address")
     assert "vrrp4" not in d1.run(["ip", "-6", "-o", "addr"]).stdout
-    assert director.evidence("router-failed") == "six: virtual-mac: Read-only file system"
+    wait_for(lambda: director.evidence("router-failed") == "six: virtual-mac: Read-only file system", 20, "the alert")
     assert instance(director, "six", "ipv6")["transitions"] == 0

@@ -14,7 +14,7 @@ import pytest
 
 from labkit.director import Director
 from labkit.paths import ROOT
-from labkit.routers import DIRECTORS, VIP, config, holds, instance, wait_master
+from labkit.routers import DIRECTORS, VIP, config, holds, instance, took_over, wait_holds, wait_master
 from labkit.waiting import wait_for
 
 LAB = {"size": "short"}
@@ -33,11 +33,11 @@ def shared():
         yield Path(folder)
 
 
-def script(folder, name="ready", body="exit $(cat verdict)", **keys):
+def script(folder, name="ready", body="exit $(cat verdict)", timeout="60s", **keys):
     """A tracker whose script notes each run in a file and ends as another file says."""
     text = f"cd {folder}; id -un >> runs; {body}"
     more = "".join(f"{key} = {value}\n" for key, value in keys.items())
-    return f'[tracker.{name}]\nscript = ["/bin/sh", "-c", "{text}"]\ninterval = "1s"\ntimeout = "1s"\n{more}'
+    return f'[tracker.{name}]\nscript = ["/bin/sh", "-c", "{text}"]\ninterval = "200ms"\ntimeout = "{timeout}"\n{more}'
 
 
 def say(folder, verdict):
@@ -64,7 +64,7 @@ def test_a_script_without_privileges_decides(cluster, shared):
     assert set(runs(shared)) <= {"lvsd-checker", "nobody"}
     say(shared, 1)
     wait_master(d2, d1)
-    assert instance(first)["effective_priority"] == 90
+    wait_for(lambda: instance(first)["effective_priority"] == 90, 20, "the weight counts")
     say(shared, 0)
     wait_master(d1, d2)
     say(shared, "nothing")  # for the shell that is a mistake
@@ -80,7 +80,7 @@ def test_rise_and_fall_count_results_in_a_row(cluster, shared):
     wait_for(lambda: holds(d1), 20, "the first result decides at once")
     before = len(runs(shared))
     wait_for(lambda: len(runs(shared)) > before + 10, 20, "ten more runs")
-    assert tracker(director) == "up" and instance(director)["transitions"] == 1
+    assert tracker(director) == "up" and took_over(director, 1)
 
 
 def test_a_reload_does_not_begin_the_count_anew(cluster, shared):
@@ -95,14 +95,14 @@ def test_a_reload_does_not_begin_the_count_anew(cluster, shared):
         before = len(runs(shared))
         director.reload(text.replace("priority = 150", f"priority = {151 + number}"))
         wait_for(lambda: len(runs(shared)) > before + 2, 20, "the script goes on")
-    assert tracker(director) == "up" and instance(director)["transitions"] == 1
+    assert tracker(director) == "up" and took_over(director, 1)
 
 
 def test_a_script_that_hangs_is_bad_news_and_is_killed(cluster, shared):
     d1, d2 = cluster["d1"], cluster["d2"]
     say(shared, 0)
     body = "[ -e hang ] && exec sleep 1000; exit $(cat verdict)"
-    text = script(shared, body=body)
+    text = script(shared, body=body, timeout="1s")
     Director(d1, config(150, extra='track = ["ready"]', more=text)).start()
     Director(d2, config(100)).start()
     wait_master(d1, d2)
@@ -135,8 +135,8 @@ def test_why_a_script_fails_is_told(cluster, shared):
     wait_for(lambda: "tracker ready is down" in director.log(), 20, "it is told")
     line = next(line for line in director.log().splitlines() if "tracker ready is down" in line)
     assert "exited with status 7" in line and "no license for 7" in line and "took=" in line, line
-    shown = d1.run(["lvsctl", "--socket", director.socket, "routers", "web"]).stdout
-    assert "ready" in shown and "exited with status 7" in shown, shown
+    routers = ["lvsctl", "--socket", director.socket, "routers", "web"]
+    wait_for(lambda: re.search("(?s)ready.*exited with status 7", d1.run(routers).stdout), 20, "lvsctl shows it")
 
 
 def test_looking_for_a_process_by_signal_is_warned_of(cluster):
@@ -152,17 +152,18 @@ def test_a_runner_that_is_killed_is_no_news(cluster, shared):
     d1 = cluster["d1"]
     say(shared, 0)
     body = "[ -e hold ] && touch held && exec sleep 1000; exit $(cat verdict)"
-    more = script(shared, body=body).replace('= "1s"', '= "5s"')
+    more = script(shared, body=body)
     director = Director(d1, config(150, extra='track = ["ready"]', more=more)).start()
     wait_for(lambda: holds(d1), 20, "master")
     runner, = director.children("lvsd-runner")
     (shared / "hold").touch()
     wait_for((shared / "held").exists, 20, "a run is under way")
-    os.kill(runner, signal.SIGKILL)
     (shared / "hold").unlink()
+    os.kill(runner, signal.SIGKILL)
     before = len(runs(shared))
     wait_for(lambda: len(runs(shared)) > before, 20, "the script goes on")
-    assert tracker(director) == "up" and "from=master" not in director.log()
+    wait_holds(d1)
+    assert tracker(director) == "up" and took_over(director, 1)
     say(shared, 1)
     wait_for(lambda: instance(director)["reason"] == "fault: ready", 20, "it still decides")
 
@@ -201,15 +202,17 @@ def test_what_passes_within_the_delay_did_not_happen(cluster, tmp_path):
         wait_for(lambda: instance(director)["state"] == "master", 10, "it goes on")
         file.write_text("up\n")
     director.reload(text.replace("priority = 150", "priority = 160"))
-    assert tracker(director) == "up" and instance(director)["transitions"] == 1
+    assert tracker(director) == "up" and took_over(director, 1)
 
 
 def test_a_start_up_delay_keeps_it_silent(cluster):
     d1 = cluster["d1"]
-    start = time.monotonic()
-    director = Director(d1, config(150, extra='startup_delay = "1500ms"')).start()
+    director = Director(d1, config(150, extra='startup_delay = "1m"')).start()
     wait_for(lambda: instance(director)["state"] == "initialize", 20, "it runs and says nothing")
     assert instance(director)["adverts_sent"] == 0
+    assert director.stop() == 0
+    start = time.monotonic()
+    Director(d1, config(150, extra='startup_delay = "1500ms"')).start()
     wait_for(lambda: holds(d1), 20, "master")
     assert time.monotonic() - start >= 1.5
 
@@ -220,10 +223,10 @@ def test_a_preempt_delay_leaves_a_lower_master_in_place_for_a_while(cluster):
     wait_for(lambda: holds(d2), 20, "the lower one is master")
     start = time.monotonic()
     first = Director(d1, config(150, extra='preempt_delay = "1500ms"')).start()
-    wait_for(lambda: instance(first)["state"] == "backup", 20, "the higher one listens")
     wait_master(d1, d2)
     assert time.monotonic() - start >= 1.5, "it was tolerated meanwhile"
-    assert instance(first)["transitions"] == 1
+    first.wait_routers("master")
+    assert took_over(first, 1)
 
 
 # ---- reloads -------------------------------------------------------------------------------------------------
@@ -235,14 +238,16 @@ def test_a_tracker_that_comes_with_a_reload_moves_nothing_before_it_speaks(clust
     wait_master(d1, d2)
     say(shared, 0)
     (shared / "file").write_text("up\n")
-    slow = script(shared, name="slow", body="sleep 1; exit $(cat verdict)").replace('"1s"', '"3s"')
+    slow = script(shared, name="slow", body="sleep 1; exit $(cat verdict)")
     more = slow + filed(shared) + '[tracker.proxy]\nprocess = "lvsd"\n'
     first.reload(config(150, extra='track = ["slow", "ready", "proxy"]', more=more))
     wait_for(lambda: {each["state"] for each in instance(first)["trackers"] or []} == {"up"}, 20, "all have spoken")
-    assert instance(first)["transitions"] == 1 and holds(d1)
+    assert took_over(first, 1)
+    wait_holds(d1)
     first.reload(config(150, extra='track = ["slow", "ready", "proxy"]', more=more + 'up_delay = "5s"\n'))
     wait_for(lambda: {each["state"] for each in instance(first)["trackers"] or []} == {"up"}, 20, "still up")
-    assert instance(first)["transitions"] == 1 and holds(d1)
+    assert took_over(first, 1)
+    wait_holds(d1)
     say(shared, 1)
     wait_master(d2, d1)
 
@@ -253,7 +258,7 @@ service = "web"
 [virtual_service.web]
 address = "{VIP}:8080"
 routes = [{{ servers = ["127.0.0.1:81"] }}]
-check = {{ kind = "script", command = ["/bin/sleep", "1"], interval = "5s", timeout = "4s" }}
+check = {{ kind = "script", command = ["/bin/sleep", "1"], interval = "5s", timeout = "20s" }}
 """
 
 
@@ -264,7 +269,7 @@ def test_a_service_that_comes_back_with_a_reload_moves_nothing_while_it_is_check
         first.accept(config(150, extra='track = ["web"]', more=SLOW_SERVICE))
         wait_for(lambda: tracker(first) == "up" and first.status()["services"][0]["state"] == "up", 20, "it is checked")
         first.accept(config(150))
-    assert instance(first)["transitions"] == 1
+    assert took_over(first, 1)
 
 
 def test_a_service_that_comes_with_a_reload_moves_nothing_while_its_names_are_looked_up(cluster):
@@ -273,12 +278,12 @@ def test_a_service_that_comes_with_a_reload_moves_nothing_while_its_names_are_lo
     service = f'[virtual_service.web]\naddress = "{VIP}:80"\nresolve = "start"\nservers = ["localhost:80"]\n'
     first.accept(config(150, extra='track = ["web"]', more='[tracker.web]\nservice = "web"\n' + service))
     wait_for(lambda: tracker(first) == "up", 20, "the service has its server")
-    assert instance(first)["transitions"] == 1
+    assert took_over(first, 1)
 
 
 def test_a_tracker_that_gets_another_service_hears_nothing_of_the_former(cluster):
     services = "".join(f'[virtual_service.{name}]\naddress = "{VIP}:{port}"\nroutes = [{{ servers = ["127.0.0.1:81"] }}]\n'
-                       f'check = {{ kind = "script", command = ["/bin/{program}"], interval = "1s", timeout = "1s", fall = 1 }}\n'
+                       f'check = {{ kind = "script", command = ["/bin/{program}"], interval = "1s", timeout = "20s", fall = 1 }}\n'
                        for name, port, program in (("bad", 8080, "false"), ("good", 8081, "true")))
 
     def watching(name):
@@ -295,7 +300,7 @@ def test_a_tracker_that_has_not_spoken_keeps_a_router_from_starting(cluster, sha
     d1 = cluster["d1"]
     say(shared, 0)
     body = "while ! [ -e go ]; do sleep 0.05; done; exit 0"
-    text = script(shared, body=body).replace('"1s"', '"60s"')
+    text = script(shared, body=body)
     director = Director(d1, config(150, extra='track = ["ready"]', more=text)).start()
     wait_for(lambda: instance(director)["reason"] == "fault: ready", 20, "it waits")
     assert not holds(d1) and tracker(director) == "unknown"

@@ -10,8 +10,8 @@ import subprocess
 import pytest
 
 from labkit.director import Director
-from labkit.routers import DIRECTORS, VIP, VIP6, config, everything_is_there, holds, instance, nothing_is_there, ours, side, \
-    wait_master, with_everything
+from labkit.routers import DIRECTORS, STEADY, VIP, VIP6, config, everything_is_there, holds, instance, nothing_is_there, ours, \
+    side, start_steady, steady, steady_pair, took_over, wait_follows, wait_holds, wait_master, with_everything
 from labkit.waiting import wait_for
 
 LAB = {"size": "short"}
@@ -28,8 +28,8 @@ def test_a_file_is_watched_and_a_fault_says_goodbye(cluster, tmp_path):
     d1, d2 = cluster["d1"], cluster["d2"]
     ready = tmp_path / "ready"
     ready.touch()
-    first = Director(d1, config(150, extra='track = ["ready"]', more=f'[tracker.ready]\nfile = "{ready}"\n')).start()
-    second = Director(d2, config(100)).start()
+    first = start_steady(Director(d1, config(150, extra='track = ["ready"]', more=f'[tracker.ready]\nfile = "{ready}"\n')))
+    second = wait_follows(Director(d2, steady(config(100))).start())
     wait_master(d1, d2)
     ready.write_text("down\n")
     wait_master(d2, d1)
@@ -38,6 +38,7 @@ def test_a_file_is_watched_and_a_fault_says_goodbye(cluster, tmp_path):
     wait_for(lambda: "web is in the FAULT state" in first.log() and "FAULT: a tracker" in first.log(), 10, "the log says so")
     assert instance(first)["trackers"] == [{"name": "ready", "state": "down", "weight": 0, "reason": "the file says down"}]
     wait_for(lambda: "reason=priority-zero" in second.log(), 10, "it said goodbye")
+    first.accept(first.config.read_text().replace(STEADY, "250ms"))
     ready.write_text("up\n")
     wait_master(d1, d2)
     ready.unlink()
@@ -50,8 +51,8 @@ def test_a_process_that_ends_hands_over_and_one_that_starts_takes_back(cluster, 
     shutil.copy("/bin/sleep", program)
     process = subprocess.Popen([program, "1000"])
     more = f'[tracker.proxy]\nprocess = "{program.name}"\ninterval = "50ms"\n'
-    first = Director(d1, config(150, extra='track = ["proxy weight -60"]', more=more)).start()
-    second = Director(d2, config(100)).start()
+    first = start_steady(Director(d1, config(150, extra='track = ["proxy weight -60"]', more=more)))
+    second = wait_follows(Director(d2, steady(config(100))).start())
     try:
         wait_master(d1, d2)
         process.kill()
@@ -62,8 +63,8 @@ def test_a_process_that_ends_hands_over_and_one_that_starts_takes_back(cluster, 
         wait_for(lambda: "reason=lower-priority" in second.log(), 10, "the backup did not wait for silence")
         process = subprocess.Popen([program, "1000"])
         wait_master(d1, d2)
-        first.reload(config(160, extra='track = ["proxy weight -60"]', more=more))
-        assert instance(first)["effective_priority"] == 160 and instance(first)["transitions"] == 2
+        first.reload(config(160, interval=STEADY, extra='track = ["proxy weight -60"]', more=more))
+        assert instance(first)["effective_priority"] == 160 and took_over(first, 2)
     finally:
         process.kill()
         process.wait(10)
@@ -81,7 +82,7 @@ def test_an_interface_is_watched_for_carrier_and_address(cluster):
     wait_for(lambda: instance(first)["trackers"][0]["state"] == "down", 10, "it has no address yet")
     d1.run(["ip", "addr", "add", "192.0.2.77/24", "dev", "up0"])
     wait_master(d1, d2)
-    assert instance(first)["effective_priority"] == 150
+    wait_for(lambda: instance(first)["effective_priority"] == 150, 20, "the weight counts")
     d1.run(["ip", "link", "set", "up1", "down"])  # the carrier goes
     wait_master(d2, d1)
     d1.run(["ip", "link", "set", "up1", "up"])
@@ -118,7 +119,7 @@ def test_both_families_of_a_router_move_together(cluster):
     for director, priority in ((second, 100), (first, 150)):
         director.reload(config(priority, addresses=both, extra='families = "independent"'))
     wait_master(d1, d2)
-    assert holds(d2, VIP6)
+    wait_holds(d2, VIP6)
 
 
 def test_a_group_moves_together_and_adds_its_weights(cluster, tmp_path):
@@ -134,7 +135,7 @@ def test_a_group_moves_together_and_adds_its_weights(cluster, tmp_path):
     drain.touch()  # the priority of one of them falls, and so does that of the other
     wait_master(d2, d1)
     wait_master(d2, d1, "10.77.0.202")
-    assert instance(first, "web")["effective_priority"] == 70
+    wait_for(lambda: instance(first, "web")["effective_priority"] == 70, 20, "the weight counts for both")
     drain.unlink()
     wait_master(d1, d2)
     wait_master(d1, d2, "10.77.0.202")
@@ -147,17 +148,16 @@ def test_routes_rules_labels_and_other_interfaces(cluster):
     for node in (d1, d2):
         side(node)
         node.run(["ip", "route", "add", "203.0.113.0/24", "via", "10.77.0.251", "metric", "99"])  # somebody else's
-    first = Director(d1, with_everything(150)).start()
-    second = Director(d2, with_everything(100)).start()
+    first, second = steady_pair(cluster, with_everything)
     wait_for(lambda: everything_is_there(d1), 20, "routes and rules of the master")
     wait_for(lambda: "2001:db8:77::210" in d1.addresses(), 10, "the address that was looked for first")
     shown = d1.run(["ip", "addr", "show"]).stdout
     assert "eth0:more" in shown and "198.51.100.1/24" in d1.run(["ip", "addr", "show", "dev", "side0"]).stdout
     assert nothing_is_there(d2) and not holds(d2, "198.51.100.1")
     assert "vrrp-trouble" not in first.log(), first.log()
-    first.reload(with_everything(150).replace("priority = 1001", "priority = 1005"))
+    first.reload(first.config.read_text().replace("priority = 1001", "priority = 1005"))
     wait_for(lambda: 1005 in {rule["priority"] for rule in ours(d1, "rule")}, 10, "a reload changes a rule")
-    assert 1001 not in {rule["priority"] for rule in ours(d1, "rule")} and instance(first)["transitions"] == 1
+    assert 1001 not in {rule["priority"] for rule in ours(d1, "rule")} and took_over(first, 1)
     assert first.stop() == 0
     wait_for(lambda: everything_is_there(d2) and nothing_is_there(d1), 20, "all of it moved")
     assert "metric 99" in d1.run(["ip", "route", "show", "203.0.113.0/24"]).stdout, "somebody else's route is gone"
@@ -168,7 +168,7 @@ def test_routes_rules_labels_and_other_interfaces(cluster):
 def test_a_killed_run_is_cleaned_up_by_the_next_and_nothing_else_is(cluster):
     d1 = cluster["d1"]
     side(d1)
-    first = Director(d1, with_everything(150)).start()
+    first = start_steady(Director(d1, with_everything(150)))
     wait_for(lambda: everything_is_there(d1), 20, "routes and rules of the master")
     d1.run(["ip", "route", "add", "203.0.113.0/25", "via", "10.77.0.250", "proto", "static"])
     d1.run(["ip", "rule", "add", "from", "10.77.0.210", "table", "4001", "priority", "1000"])
@@ -185,7 +185,7 @@ def test_a_route_that_is_in_the_way_is_reported_and_left(cluster):
     d1.run(["ip", "route", "add", "203.0.113.0/24", "via", "10.77.0.251"])
     director = Director(d1, config(150, extra='routes = ["203.0.113.0/24 via 10.77.0.250"]')).start()
     wait_for(lambda: "route-add 203.0.113.0: File exists" in director.log(), 20, "it is reported")
-    assert holds(d1)
+    wait_holds(d1)
     assert director.stop() == 0
     assert "10.77.0.251" in d1.run(["ip", "route", "show", "203.0.113.0/24"]).stdout
 
@@ -219,7 +219,7 @@ def test_another_interface_of_an_address_may_be_late_too(cluster):
     d1 = cluster["d1"]
     director = Director(d1, config(150, extra='excluded_addresses = ["198.51.100.1/24 dev side0"]')).start()
     wait_for(lambda: holds(d1), 10, "master with the other address")
-    assert "there is no interface side0" in instance(director)["reason"]
+    wait_for(lambda: "there is no interface side0" in instance(director)["reason"], 20, "the reason names it")
     side(d1)
     wait_for(lambda: holds(d1) and holds(d1, "198.51.100.1"), 10, "both addresses")
     wait_for(lambda: instance(director)["effective_priority"] == 150, 10, "its priority is back")
@@ -227,7 +227,8 @@ def test_another_interface_of_an_address_may_be_late_too(cluster):
     wait_for(lambda: instance(director)["effective_priority"] < 10, 10, "a director with the interface could take over")
     side(d1)
     wait_for(lambda: holds(d1, "198.51.100.1"), 10, "both again")
-    assert holds(d1) and instance(director)["transitions"] == 1
+    wait_holds(d1)
+    assert took_over(director, 1)
 
 
 def test_a_director_with_all_interfaces_is_preferred(cluster):
@@ -246,13 +247,14 @@ def test_a_director_with_all_interfaces_is_preferred(cluster):
 def test_a_link_local_address_that_is_not_known_to_be_unique_is_waited_for(cluster):
     d1 = cluster["d1"]
     d1.run(["ip", "link", "add", "late0", "type", "veth", "peer", "name", "late1"])
-    d1.sysctl({"net.ipv6.conf.late0.accept_dad": 1, "net.ipv6.conf.late0.dad_transmits": 3})
+    d1.sysctl({"net.ipv6.conf.late0.accept_dad": 1, "net.ipv6.conf.late0.dad_transmits": 40})
     director = Director(d1, config(150, addresses=("2001:db8:88::100/64",)).replace("eth0", "late0")).start()
     wait_for(lambda: instance(director, family="ipv6")["reason"] == "link", 20, "it waits for the link")
     for name in ("late1", "late0"):
         d1.run(["ip", "link", "set", name, "up"])
     wait_for(lambda: instance(director, family="ipv6")["reason"] == "address", 10, "it waits for its own address")
     assert "tentative" in d1.run(["ip", "-6", "addr", "show", "dev", "late0"]).stdout
+    d1.sysctl({"net.ipv6.neigh.late0.retrans_time_ms": 10})  # the other probes go quickly
     wait_for(lambda: holds(d1, "2001:db8:88::100"), 20, "master")
     assert "FAULT: a tracker" not in director.log() and "vrrp-trouble" not in director.log()
 
@@ -264,22 +266,15 @@ def test_a_virtual_address_that_another_host_has_is_told(cluster):
     director = Director(d1, config(150, addresses=(f"{VIP6}/64",), extra='excluded_addresses = ["2001:db8:77::210/64 dad"]'))
     director.start()
     wait_for(lambda: "address-add 2001:db8:77::210: Address already in use" in director.log(), 20, "it is told")
-    assert instance(director, family="ipv6")["state"] == "master"
+    director.wait_routers("master")
 
 
 def test_lost_notifications_are_read_again(cluster):
     """A stopped process cannot read; more happens than its buffer holds, and the address is taken away among it."""
     d1 = cluster["d1"]
-    director = Director(d1, config(150)).start()
+    director = start_steady(Director(d1, config(150)))
     wait_for(lambda: holds(d1), 20, "master")
-    director.reload(config(150, interval="40s"))  # once this is on the wire it will not be late by its own measure
-    sent = [0]
-
-    def is_quiet():
-        before, sent[0] = sent[0], instance(director)["adverts_sent"]
-        return before == sent[0]
-
-    wait_for(is_quiet, 20, "the new interval was told and is kept", interval=1.5)
+    director.accept(config(151, interval="40s"))  # the new priority sends it at once, so the stop below is no stall
     batch = d1.directory / "batch"
     lines = [f"addr {verb} 10.99.{i // 250}.{i % 250 + 1}/32 dev lo" for i in range(3000) for verb in ("add", "del")]
     batch.write_text("\n".join([*lines, f"addr del {VIP}/24 dev eth0"]) + "\n")
@@ -291,7 +286,7 @@ def test_lost_notifications_are_read_again(cluster):
         director.process.send(signal.SIGCONT)
     wait_for(lambda: holds(d1), 20, "the address is back")
     wait_for(lambda: "netlink" in director.log(), 10, "the loss is in the log")
-    assert instance(director)["transitions"] == 1
+    assert took_over(director, 1)
 
 
 # ---- ways of speaking ----------------------------------------------------------------------------------------
@@ -317,7 +312,7 @@ def test_unicast_peers(cluster):
     assert instance(second)["peers"][0]["address"] == d1.address()
     assert instance(second)["peers"][0]["priority"] == 150
     assert "224.0.0.18" not in tap.output()
-    assert instance(first)["state"] == "master"
+    first.wait_routers("master")
 
 
 def test_an_owner_that_owns_nothing_is_told_so(cluster):

@@ -4,7 +4,7 @@
 import pytest
 
 from labkit.director import Director
-from labkit.routers import DIRECTORS, VIP, config, holds, instance, wait_master
+from labkit.routers import DIRECTORS, VIP, config, holds, instance, steady_pair, took_over, wait_holds, wait_master
 from labkit.waiting import wait_for
 
 SERVICE = f"""
@@ -26,9 +26,7 @@ def cluster(make_cluster):
 def test_another_director_takes_over(cluster, preempt):
     d1, d2 = cluster["d1"], cluster["d2"]
     keep = f"preempt = {preempt}"
-    first = Director(d1, config(150, extra=keep)).start()
-    first.wait_routers("master")
-    second = Director(d2, config(100, extra=keep)).start()
+    first, second = steady_pair(cluster, lambda priority: config(priority, extra=keep))
     wait_master(d1, d2)
     first.reload(config(150, extra=keep, more=SERVICE))
     wait_master(d2, d1)
@@ -36,7 +34,7 @@ def test_another_director_takes_over(cluster, preempt):
     wait_for(lambda: why in first.status()["daemon"]["unable"], 10, "the status says why")
     told = next(each for each in instance(first)["trackers"] if each["name"] == "lvsd/balancing")
     assert told["state"] == "down" and why in told["reason"]
-    assert "director-unable" in first.log()
+    wait_for(lambda: "director-unable" in first.log(), 20, "the log says it")
     shown = first.screen()
     assert "cannot balance traffic" in shown and why in shown, shown
     assert second.stop() == 0
@@ -59,7 +57,8 @@ def test_it_starts_as_backup(cluster):
     wait_for(lambda: holds(d2), 20, "the one that can is master")
     first = Director(d1, config(150, more=SERVICE)).start()
     wait_for(lambda: instance(first)["state"] == "backup", 30, "it follows")
-    assert instance(first)["transitions"] == 0 and holds(d2)
+    assert took_over(first, 0)
+    wait_holds(d2)
 
 
 def test_the_order_stays_if_nobody_can(cluster):

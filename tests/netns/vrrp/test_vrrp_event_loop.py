@@ -33,7 +33,7 @@ def pid(director):
 
 
 def test_families_that_go_together_lose_their_interface_and_get_it_back(node):
-    director = Director(node, config(100, addresses=BOTH_FAMILIES)).start()
+    director = Director(node, config(100, interval="50ms", addresses=BOTH_FAMILIES)).start()
     wait_roles(director, "master")
     first = pid(director)
     for _ in range(5):
@@ -64,7 +64,7 @@ routers = ["web", "inside"]
 def test_a_tracker_takes_both_families_away_and_brings_them_back(node):
     flag = node.directory / "flag"
     flag.write_text("up")
-    director = Director(node, config(100, addresses=BOTH_FAMILIES, extra='track = ["flag"]',
+    director = Director(node, config(100, interval="50ms", addresses=BOTH_FAMILIES, extra='track = ["flag"]',
                                      more=f'[tracker.flag]\nfile = "{flag}"\n')).start()
     wait_roles(director, "master")
     first = pid(director)
@@ -97,8 +97,9 @@ def test_a_master_that_hears_a_lower_one_when_it_wakes_up_late(make_cluster):
 
 def test_an_address_on_an_interface_that_is_down_costs_nothing(node):
     side(node)
-    director = Director(node, config(100, extra='excluded_addresses = [{ address = "198.51.100.1/24", dev = "side0" }]\n'
-                                                'garp_refresh = "1s"')).start()
+    director = Director(node, config(100, interval="50ms",
+                                     extra='excluded_addresses = [{ address = "198.51.100.1/24", dev = "side0" }]\n'
+                                           'garp_refresh = "1s"')).start()
     wait_roles(director, "master")
     node.run(["ip", "link", "set", "side0", "down"])
 

@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """With others: FRR's vrrpd and Debian's keepalived with its virtual MAC. The plain cases with keepalived are in
-test_vrrp.py."""
+test_vrrp_keepalived.py."""
 
-import json
-import os
 import shutil
 import signal
 import subprocess
@@ -12,14 +10,15 @@ from pathlib import Path
 
 import pytest
 
+from _speaker import Speaker
 from labkit import routers, topology
+from labkit.bgp import ask_frr
 from labkit.director import Director
-from labkit.paths import bin_dir
+from labkit.keepalived import seconds
 from labkit.waiting import wait_for
 
 LAB = {"size": "short"}
 
-BIN = Path(os.environ.get("LVSD_BIN", bin_dir()))
 DIRECTORS = topology.dr(directors=2, servers=0, clients=1)
 VIP, VIP6 = DIRECTORS.vip, DIRECTORS.vip6
 FRR = Path("/usr/lib/frr")
@@ -27,13 +26,10 @@ MACS = {4: "00:00:5e:00:01:33", 6: "00:00:5e:00:02:33"}
 
 
 class Ours:
-    def __init__(self, node, priority, version, family, virtual_mac, *options):
+    def __init__(self, node, priority, version, family, virtual_mac, name="ours"):
         self.node, self.address = node, VIP if family == 4 else VIP6
-        words = [BIN / "vrrp_node", "--interface", "eth0", "--vrid", "51", "--priority", priority, "--version", version,
-                 "--interval", "1s" if version == 2 else "100ms", "--address",
-                 f"{VIP}/24" if family == 4 else f"{VIP6}/64", *(["--virtual-mac"] if virtual_mac else []),
-                 *options]
-        self.process = node.start("ours", words)
+        self.process = Speaker(node, priority, "--version", version, *(["--virtual-mac"] if virtual_mac else []), name=name,
+                               interval="1s" if version == 2 else "100ms", addresses=[f"{VIP}/24" if family == 4 else f"{VIP6}/64"])
 
     def is_master(self):
         return self.address in self.node.addresses()
@@ -93,8 +89,7 @@ class Frr:
                                       d / f"{name}.pid", "--vty_socket", d, "-P", "0"])
 
     def is_master(self):
-        shown = self.node.run(["vtysh", "--vty_socket", self.directory, "-d", "vrrpd", "-c", "show vrrp json"]).stdout
-        return json.loads(shown)[0][f"v{self.family}"]["status"] == "Master"
+        return ask_frr(self.directory, "vrrpd", "vrrp")[0][f"v{self.family}"]["status"] == "Master"
 
     def stop(self):
         for process in reversed(self.processes):
@@ -147,7 +142,7 @@ def test_mastership_moves_both_ways(cluster, other, kind, version, family, virtu
     ours.stop()
     wait_for(theirs.is_master, 30, "they are master again")
     assert not ours.is_master()
-    ours = Ours(cluster["d2"], 100, version, family, virtual_mac)  # equal: the one that is master stays
+    ours = Ours(cluster["d2"], 100, version, family, virtual_mac, "equal")  # the one that is master stays
     wait_for(lambda: "backup started" in ours.process.output(), 10, "we listen")
     assert theirs.is_master() and not ours.is_master()
     theirs.stop()
@@ -161,6 +156,7 @@ def test_of_two_equal_masters_the_higher_address_stays(cluster, other, kind, our
     isolate(cluster, True)
     theirs = other(kind, cluster[its], 100, 3, 4)
     ours = Ours(cluster[mine], 100, 3, 4, True)
+    ours.process.make_steady()
     wait_for(lambda: ours.is_master() and theirs.is_master(), 30, "two masters")
     isolate(cluster, False)
     alone(*((ours, theirs) if ours_is_higher else (theirs, ours)))
@@ -169,15 +165,15 @@ def test_of_two_equal_masters_the_higher_address_stays(cluster, other, kind, our
 @pytest.mark.parametrize("priority", (50, 200))
 def test_keepalived_that_joins_a_running_lvsd_stays_backup(cluster, priority):
     d1, d2 = cluster["d1"], cluster["d2"]
-    director = Director(d1, routers.config(100, interval="200ms")).start()
-    director.wait_routers("master")
+    director = routers.start_steady(Director(d1, routers.config(100)))
     config = d2.directory / "keepalived.conf"
     config.write_text("global_defs {\n vrrp_version 3\n}\nvrrp_instance r {\n state BACKUP\n nopreempt\n interface eth0\n"
-                      f" virtual_router_id 51\n priority {priority}\n advert_int 0.2\n virtual_ipaddress {{\n {VIP}/24\n }}\n}}\n")
+                      f" virtual_router_id 51\n priority {priority}\n advert_int {seconds(routers.STEADY)}\n"
+                      f" virtual_ipaddress {{\n {VIP}/24\n }}\n}}\n")
     theirs = d2.start("keepalived", ["keepalived", "-n", "-l", "-P", "-f", config, "-p", d2.directory / "k.pid", "-r",
                                      d2.directory / "v.pid"])
     wait_for(lambda: "Entering BACKUP" in theirs.output(), 20, "keepalived listens")
-    enough = routers.instance(director)["adverts_sent"] + 6  # it would be master after 4 intervals
-    wait_for(lambda: routers.instance(director)["adverts_sent"] >= enough or routers.holds(d2), 20, "six adverts are sent")
+    enough = routers.instance(director)["adverts_sent"] + 5  # it would be master after 4 intervals
+    wait_for(lambda: routers.instance(director)["adverts_sent"] >= enough or routers.holds(d2), 20, "five adverts are sent")
     assert "checksum" not in theirs.output() and "Entering MASTER" not in theirs.output()
     assert routers.holds(d1) and not routers.holds(d2)

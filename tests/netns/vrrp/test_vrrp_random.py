@@ -74,8 +74,14 @@ class Anything:
         words = [self.chance.choice(("hold", "release", "failover")), self.chance.choice(("both", "outside", "inside"))]
         self.node.run(["lvsctl", "--socket", self.director.socket, *words])
 
+    def write(self, config):
+        """In one step, because an earlier reload may be reading the file."""
+        new = self.node.directory / "new"
+        new.write_text(config)
+        new.replace(self.director.config)
+
     def reload(self):
-        self.director.config.write_text(text(
+        self.write(text(
             self.node, self.chance.choice((90, 100, 150)), self.chance.choice(("20ms", "50ms", "200ms")),
             self.chance.choice(((ALONE,), (ALONE, MORE), (MORE,))), self.chance.choice(("", "preempt = false\n"))))
         self.director.process.send(signal.SIGHUP)
@@ -96,11 +102,12 @@ class Anything:
             self.node.run(["ip", "link", "set", name, "up"])
         for router in ("both", "outside"):
             self.node.run(["lvsctl", "--socket", self.director.socket, "release", router])
-        self.director.accept(text(self.node, self.priority))
+        self.write(text(self.node, self.priority))
+        self.node.run(["lvsctl", "--socket", self.director.socket, "reload"])
 
 
 def placed(node):
-    return {address for address in (VIP, VIP6, ALONE, MORE, SIDE, "203.0.113.1") if address in node.addresses()}
+    return {VIP, VIP6, ALONE, MORE, SIDE, "203.0.113.1"} & node.addresses()
 
 
 def adverts(director):

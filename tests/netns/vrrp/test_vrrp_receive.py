@@ -1,21 +1,18 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Adverts that lvsd must discard. It counts them by reason, reports each reason once, and uses bounded memory."""
 
-import os
 import re
 import signal
 import socket
 import struct
-from pathlib import Path
 
 import pytest
 
+from _speaker import Speaker
 from labkit import routers, topology
 from labkit.director import Director
-from labkit.paths import bin_dir
 from labkit.waiting import wait_for
 
-BIN = Path(os.environ.get("LVSD_BIN", bin_dir()))
 DIRECTORS = topology.dr(directors=2, servers=0, clients=1)
 VIP = DIRECTORS.vip
 GROUP = "224.0.0.18"
@@ -49,25 +46,12 @@ def send(node, packets, ttl=255, to=GROUP):
     node.in_namespace(body)
 
 
-def speaker(node, *options, interval="1s", priority=150):
-    pipe = node.directory / "vrrp.commands"
-    if not pipe.exists():
-        os.mkfifo(pipe)
-    words = [BIN / "vrrp_node", "--interface", "eth0", "--vrid", "51", "--priority", priority, "--interval", interval,
-             "--address", f"{VIP}/24", *options]
-    return node.start("vrrp", ["sh", "-c", f"exec {' '.join(str(word) for word in words)} <> {pipe}"])
+def speaker(node, *options, priority=150):
+    return Speaker(node, priority, *options, interval="1s")
 
 
-def status(node, process):
-    before = len(process.output())
-    with open(node.directory / "vrrp.commands", "w") as pipe:
-        pipe.write("status\n")
-    return wait_for(lambda: re.search(r"status .*\n(?:discarded .*\n)*speaker .*\n", process.output()[before:]), 10,
-                    "a status").group(0)
-
-
-def discarded(node, process):
-    return {name: int(n) for name, n in re.findall(r"discarded r IPv4 (\S+)=(\d+)", status(node, process))}
+def discarded(process):
+    return {name: int(n) for name, n in re.findall(r"discarded r IPv4 (\S+)=(\d+)", process.status())}
 
 
 @pytest.fixture
@@ -97,15 +81,14 @@ def test_a_malformed_advert_is_counted_by_its_reason(cluster, case):
     wait_for(lambda: "backup started" in process.output(), 10, "it listens")
     packets, options = MALFORMED[case]
     send(client, packets * 3, **options)
-    assert wait_for(lambda: discarded(d1, process), 10, "it is counted") == {reason: 3}
+    wait_for(lambda: discarded(process) == {reason: 3}, 20, "it is counted")
 
 
 def test_a_master_discards_unicast_adverts_of_a_stranger(cluster):
     d1, client = cluster["d1"], cluster["c1"]
-    process = speaker(d1)
-    wait_for(lambda: "master master-down" in process.output(), 10, "master")
+    process = Speaker(d1, 150).make_steady()
     send(client, [advert(priority=254)] * 3, to=d1.address())
-    assert wait_for(lambda: discarded(d1, process), 10, "it is counted") == {"source": 3}
+    wait_for(lambda: discarded(process) == {"source": 3}, 20, "it is counted")
 
 
 @pytest.mark.parametrize("reason,packet", [
@@ -119,7 +102,7 @@ def test_adverts_of_version_2_are_discarded_for_more_reasons(cluster, reason, pa
     process = speaker(d1, "--version", "2", "--password", "secret")
     wait_for(lambda: "backup started" in process.output(), 10, "it listens")
     send(client, [packet] * 2)
-    assert wait_for(lambda: discarded(d1, process), 10, "it is counted") == {reason: 2}
+    wait_for(lambda: discarded(process) == {reason: 2}, 20, "it is counted")
 
 
 def test_an_address_owner_discards_adverts_of_another_owner(cluster):
@@ -127,7 +110,7 @@ def test_an_address_owner_discards_adverts_of_another_owner(cluster):
     process = speaker(d1, priority=255)
     wait_for(lambda: "master owner" in process.output(), 10, "master")
     send(client, [advert(priority=255)])
-    assert wait_for(lambda: discarded(d1, process), 10, "it is counted") == {"owner": 1}
+    wait_for(lambda: discarded(process) == {"owner": 1}, 20, "it is counted")
 
 
 def test_a_flood_of_bad_adverts_is_counted_and_reported_once(cluster):
@@ -137,7 +120,7 @@ def test_a_flood_of_bad_adverts_is_counted_and_reported_once(cluster):
     bad = MALFORMED["checksum"][0] + [advert(interval=0)]
     for _ in range(20):  # each batch fits into the receive buffer
         send(client, bad * 50)
-        counts = discarded(d1, process)
+        counts = discarded(process)
     assert counts["checksum"] > 500 and counts["interval"] > 500
     reported = re.findall(r"trouble r IPv4 discarded 0 (\S+)", process.output())
     assert sorted(reported) == ["checksum", "interval"], "each reason is reported once"
@@ -147,12 +130,12 @@ def test_adverts_of_other_routers_do_not_wake_lvsd(cluster):
     d1, client = cluster["d1"], cluster["c1"]
     process = speaker(d1)
     wait_for(lambda: "backup started" in process.output(), 10, "it listens")
-    woken = int(re.search(r"wakeups=(\d+)", status(d1, process)).group(1))
+    woken = int(re.search(r"wakeups=(\d+)", process.status()).group(1))
     send(client, [advert(vrid=52)] * 2000)
     send(client, [advert(priority=50)])  # for our router: when it is received, the others have passed
-    wait_for(lambda: re.search(r"received=[1-9]", status(d1, process)), 10, "the advert for our router arrives")
-    assert int(re.search(r"wakeups=(\d+)", status(d1, process)).group(1)) - woken < 500
-    assert discarded(d1, process) == {}
+    wait_for(lambda: re.search(r"received=[1-9]", process.status()), 10, "the advert for our router arrives")
+    assert int(re.search(r"wakeups=(\d+)", process.status()).group(1)) - woken < 500
+    assert discarded(process) == {}
 
 
 def test_memory_for_unread_adverts_is_bounded(cluster):
@@ -191,5 +174,6 @@ def test_the_checksum_has_a_pseudo_header_until_a_router_of_version_3_sends_none
     assert next_checksum(client, d1) == "message"
     assert director.process.stop(signal.SIGUSR2) == 0
     assert next_checksum(client, d1) == "message", "the warden sends the same"
-    routers.wait_resumed(director.start())
+    director.start()
+    wait_for(lambda: routers.instance(director)["adverts_sent"], 20, "the next lvsd sends")
     assert next_checksum(client, d1) == "message", "so does the next lvsd"

@@ -2,21 +2,19 @@
 """Virtual MAC: who answers for the address, from where adverts come, and what a crash leaves."""
 
 import json
-import os
 import re
 import signal
 import subprocess
-from pathlib import Path
 
 import pytest
 
+from _speaker import Speaker, sniff
 from labkit import topology
-from labkit.paths import bin_dir
+from labkit.routers import STEADY
 from labkit.waiting import wait_for
 
 LAB = {"size": "short"}
 
-BIN = Path(os.environ.get("LVSD_BIN", bin_dir()))
 DIRECTORS = topology.dr(directors=2, servers=0, clients=1)
 VIP, VIP6 = DIRECTORS.vip, DIRECTORS.vip6
 MAC, MAC6 = "00:00:5e:00:01:33", "00:00:5e:00:02:33"
@@ -24,10 +22,7 @@ BOTH = (f"{VIP}/24", f"{VIP6}/64")
 
 
 def speaker(node, priority, *options, addresses=BOTH, interval="100ms", name="vrrp", virtual=True):
-    words = [BIN / "vrrp_node", "--interface", "eth0", "--vrid", "51", "--priority", priority, "--interval", interval]
-    for address in addresses:
-        words += ["--address", address]
-    return node.start(name, [*words, *(["--virtual-mac"] if virtual else []), *options])
+    return Speaker(node, priority, *(["--virtual-mac"] if virtual else []), *options, addresses=addresses, interval=interval, name=name)
 
 
 def devices(node):
@@ -37,7 +32,8 @@ def devices(node):
 
 
 def holds(node, address=VIP):
-    return any(a.get("local") == address for link in devices(node).values() for a in link.get("addr_info", ()))
+    return address in node.addresses() and \
+        any(a.get("local") == address for link in devices(node).values() for a in link.get("addr_info", ()))
 
 
 def is_up(link):
@@ -61,12 +57,6 @@ def sysctl(node, name, interface="eth0"):
     return node.run(["cat", f"/proc/sys/net/ipv4/conf/{interface}/{name}"]).stdout.strip()
 
 
-def sniff(node, expression):
-    tap = node.start("tap", ["tcpdump", "-lnei", "eth0", expression])
-    wait_for(lambda: "listening" in tap.output(), 10, "tcpdump listens")
-    return tap
-
-
 @pytest.fixture
 def cluster(make_cluster):
     return make_cluster(DIRECTORS)
@@ -81,7 +71,8 @@ def test_the_virtual_mac_answers_before_and_after_a_failover(cluster):
     for address, mac in ((VIP, MAC), (VIP6, MAC6)):
         wait_for(lambda: ping(client, address), 10, "an answer")
         assert neighbour(client, address) == mac
-    assert ping(client, d1.address()) and neighbour(client, d1.address()) not in (MAC, None), "the host keeps its own"
+    wait_for(lambda: ping(client, d1.address()), 20, "an answer")
+    assert neighbour(client, d1.address()) not in (MAC, None), "the host keeps its own"
     watch = client.start("watch", ["ip", "monitor", "neigh"])
     first.stop(signal.SIGKILL)
     d1.run(["ip", "link", "set", "eth0", "down"])  # a dead machine answers no more
@@ -96,15 +87,15 @@ def test_the_virtual_mac_answers_before_and_after_a_failover(cluster):
 
 def test_only_the_virtual_mac_answers_arp(cluster):
     d1, client = cluster["d1"], cluster["c1"]
-    speaker(d1, 150)
+    speaker(d1, 150).make_steady()
     wait_for(lambda: holds(d1), 20, "master")
-    shown = client.run(["arping", "-c", "3", "-I", "eth0", VIP]).stdout
-    answers = set(re.findall(r"\[(\S+?)\]", shown))
-    assert answers == {MAC.upper()}, shown
+    arping = ["arping", "-c", "3", "-I", "eth0", VIP]
+    answers = wait_for(lambda: re.findall(r"\[(\S+?)\]", client.run(arping, check=False).stdout), 20, "answers")
+    assert set(answers) == {MAC.upper()}
     # Nor does the host lend its own MAC to the address when it asks for somebody's.
     client.run(["ip", "neigh", "flush", "all"])
     d1.run(["ip", "neigh", "flush", "all"])
-    assert ping(client, VIP)
+    wait_for(lambda: ping(client, VIP), 20, "an answer")
     assert neighbour(client, VIP) == MAC
 
 
@@ -123,15 +114,15 @@ def test_adverts_and_announcements_come_from_the_virtual_mac(cluster):
 def test_a_backup_is_silent_and_deaf_with_the_virtual_mac(cluster):
     """RFC 9568 6.4.2: it must not answer for the address and must drop what comes to the virtual MAC."""
     d1, d2, client = cluster["d1"], cluster["d2"], cluster["c1"]
-    speaker(d1, 150)
-    wait_for(lambda: holds(d1), 20, "the first is master")
+    speaker(d1, 150).make_steady()
+    wait_for(lambda: holds(d1) and holds(d1, VIP6), 20, "the first is master")
     tap = d2.start("tap", ["tcpdump", "-lnei", "eth0", "-Q", "out", "ether", "src", MAC, "or", "ether", "src", MAC6])
     wait_for(lambda: "listening" in tap.output(), 10, "tcpdump listens")
-    speaker(d2, 100)
+    speaker(d2, 100, interval=STEADY)
     wait_for(lambda: len(devices(d2)) == 2, 10, "the second has its devices")
     assert not any(is_up(link) for link in devices(d2).values())
     assert all(is_up(link) for link in devices(d1).values())
-    assert ping(client, VIP)
+    wait_for(lambda: ping(client, VIP), 20, "an answer")
     assert MAC not in tap.output().split("listening")[1] and MAC6 not in tap.output().split("listening")[1]
 
 
@@ -186,7 +177,7 @@ def test_a_restart_after_a_crash_removes_exactly_ours(cluster):
 
 def test_a_foreign_hand_removes_the_device_and_it_comes_back(cluster):
     d1 = cluster["d1"]
-    speaker(d1, 150)
+    speaker(d1, 150).make_steady()
     wait_for(lambda: holds(d1) and holds(d1, VIP6), 20, "master")
     d1.run(["ip", "link", "del", next(name for name in devices(d1) if name.startswith("vrrp4."))])
     wait_for(lambda: holds(d1), 20, "the address is back")
@@ -195,13 +186,14 @@ def test_a_foreign_hand_removes_the_device_and_it_comes_back(cluster):
 
 def test_a_foreign_hand_takes_the_device_down_and_it_comes_up_again(cluster):
     d1, client = cluster["d1"], cluster["c1"]
-    process = speaker(d1, 150)
+    process = speaker(d1, 150).make_steady()
     wait_for(lambda: holds(d1) and holds(d1, VIP6), 20, "master")
+    before = process.counters("became_master")
     for name in devices(d1):
         d1.run(["ip", "link", "set", name, "down"])
     wait_for(lambda: all(is_up(link) for link in devices(d1).values()) and holds(d1, VIP6), 10, "up again")
     wait_for(lambda: ping(client, VIP) and ping(client, VIP6), 10, "an answer")
-    assert process.output().count("backup master") == 2, "of each family"
+    assert process.counters("became_master") == before
 
 
 def test_a_strict_reverse_path_filter_is_no_obstacle(cluster):

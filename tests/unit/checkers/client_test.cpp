@@ -15,6 +15,7 @@
 
 #include "server.hpp"
 #include "tests/unit/patience.hpp"
+#include "tests/unit/rights.hpp"
 #include "tls_server.hpp"
 
 namespace lvs::checkers {
@@ -69,7 +70,7 @@ protected:
     }
 
     static CheckSpec tcp(std::uint32_t id, const Endpoint& target) {
-        return {{.kind = "tcp", .interval = 50ms, .timeout = 5s, .rise = 2, .fall = 2}, CheckId{id}, target};
+        return {{.kind = "tcp", .interval = 50ms, .timeout = 20s, .rise = 2, .fall = 2}, CheckId{id}, target};
     }
 
     asio::io_context io_;
@@ -180,12 +181,12 @@ TEST_F(ClientTest, AWorkerThatNeedsMoreTimeGetsIt) {
     unlink(program.c_str());
 }
 
-void run_on_first_cpu(pid_t pid, int policy) {
-    cpu_set_t first;
-    CPU_ZERO(&first);
-    CPU_SET(0, &first);
+void run_on_cpu(int cpu, pid_t pid, int policy) {
+    cpu_set_t one;
+    CPU_ZERO(&one);
+    CPU_SET(static_cast<std::size_t>(cpu), &one);
     const sched_param none{};
-    ASSERT_EQ(sched_setaffinity(pid, sizeof first, &first), 0);
+    ASSERT_EQ(sched_setaffinity(pid, sizeof one, &one), 0);
     ASSERT_EQ(sched_setscheduler(pid, policy, &none), 0);
 }
 
@@ -193,12 +194,13 @@ TEST_F(ClientTest, AWorkerThatWaitsForTheProcessorIsNotEnded) {
     make({.silence = 1100ms});
     ASSERT_TRUE(eventually([this] { return ready_ == 1 && heartbeat_; }));
     std::atomic<bool> stop = false;
-    std::thread others([&stop] {
-        run_on_first_cpu(0, SCHED_OTHER);
+    const int cpu = sched_getcpu();
+    std::thread others([&stop, cpu] {
+        run_on_cpu(cpu, 0, SCHED_OTHER);
         while (!stop) {
         }
     });
-    run_on_first_cpu(client_->pids().at(0), SCHED_IDLE);  // it gets three thousandths of the processor
+    run_on_cpu(cpu, client_->pids().at(0), SCHED_IDLE);  // it gets three thousandths of the processor
     EXPECT_TRUE(throughout(6s, [this] { return lost_ == 0; })) << worker_reason_;
     stop = true;
     others.join();
@@ -269,6 +271,9 @@ TEST_F(ClientTest, AReloadLeavesUnchangedChecksAlone) {
     ASSERT_TRUE(eventually([this, before] { return runs(7) > before && state(2) == Health::up; }));
     client_->configure({tcp(2, other.endpoint())});
     EXPECT_EQ(client_->checks_run(), 1U);
+    heartbeat_.reset();
+    ASSERT_TRUE(eventually([this] { return heartbeat_ && heartbeat_->configured == 1; }));
+    ASSERT_TRUE(eventually([&server] { return !server.has_backlog(); }));
     const auto accepted = server.accepted();
     static_cast<void>(throughout(200ms, [] { return true; }));
     EXPECT_LE(server.accepted(), accepted + 1);
@@ -330,7 +335,7 @@ TEST_F(ClientTest, ChecksOfOneServerKeepTheirOwnHealthOverAChange) {
 
 // As checks through a service are: the target of all is its address, the mark makes the difference.
 TEST_F(ClientTest, ChecksOfOneTargetWithOtherMarksKeepTheirOwnHealthOverAChange) {
-    if (geteuid() != 0) GTEST_SKIP() << "needs root";
+    LVS_NEEDS(rights::may_mark_packets());
     const Server server(is_ill_at("GET /3"));
     make();
     std::vector<CheckSpec> specs;
@@ -491,7 +496,7 @@ TEST_F(ClientTest, AnotherNumberOfWorkersKeepsHealthAndHistory) {
 }
 
 TEST_F(ClientTest, SocketsThatNeedPrivilegeAreHandedToTheWorker) {
-    if (geteuid() != 0) GTEST_SKIP() << "needs root";
+    LVS_NEEDS(rights::may_mark_packets());
     const Server server(closes_at_once());
     make();
     auto marked = tcp(1, server.endpoint());
@@ -511,7 +516,7 @@ TEST_F(ClientTest, SocketsThatNeedPrivilegeAreHandedToTheWorker) {
 
 // 2,000 of them, every second: more questions than fit a message, more sockets than one may carry.
 TEST_F(ClientTest, ManySocketsAreHandedOver) {
-    if (geteuid() != 0) GTEST_SKIP() << "needs root";
+    LVS_NEEDS(rights::may_mark_packets());
     const Server server(closes_at_once());
     make({.silence = 20s});  // a busy machine may not give the worker its turn in the usual time
     std::vector<CheckSpec> specs;

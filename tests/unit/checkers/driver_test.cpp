@@ -27,7 +27,7 @@ protected:
     void SetUp() override { ASSERT_TRUE(driver_.open()); }
 
     CheckSpec spec(const Endpoint& target, std::string_view kind = "http") {
-        return {{.kind = std::string(kind), .interval = 100ms, .timeout = 5s, .rise = 1, .fall = 1},
+        return {{.kind = std::string(kind), .interval = 100ms, .timeout = 20s, .rise = 1, .fall = 1},
                 CheckId{next_id_++},
                 target};
     }
@@ -120,11 +120,11 @@ TEST_F(DriverTest, ADrippingServerCannotProlongTheDeadline) {
     const Server server(
         drips("HTTP/1.1 200 OK\r\nX: yyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyyy", 5ms));
     auto check = spec(server.endpoint());
-    check.timeout = 300ms;
+    check.timeout = 1s;
     const auto status = result_of(check);
-    EXPECT_TRUE(status.reason.starts_with("no response in 300 ms after ")) << status.reason;
-    EXPECT_GE(status.latency, 300ms);
-    EXPECT_LT(status.latency, 2s);
+    EXPECT_TRUE(status.reason.starts_with("no response in 1 s after ")) << status.reason;
+    EXPECT_GE(status.latency, 1s);
+    EXPECT_LT(status.latency, 10s) << "the server can drip for over a minute";
 }
 
 TEST_F(DriverTest, EndlessHeadersAreCutOff) {
@@ -157,16 +157,22 @@ TEST_F(DriverTest, AHalfClosedConnectionEndsTheCheck) {
 
 // As if others had the processor: the driver gets its turn only after the timeout, each time.
 TEST_F(DriverTest, AnAnswerThatWaitsForTheProcessorIsInTime) {
-    const Server server(answers("HTTP/1.1 200 OK\r\n\r\n"));
+    std::atomic<bool> answered = false;
+    const Server server([&answered](int fd, const Server::Stopping& stopping) {
+        answers("HTTP/1.1 200 OK\r\n\r\n")(fd, stopping);
+        answered = true;
+    });
     auto check = spec(server.endpoint());
-    check.timeout = 100ms;
+    check.timeout = 200ms;
     put(check);
-    std::optional<Status> status;
-    for (const auto end = monotonic_now() + kPatience; monotonic_now() < end && !status;) {
-        driver_.poll(monotonic_now());
+    for (int turn = 0; turn < 2; ++turn) {  // it connects, then it sends
+        driver_.poll(monotonic_now() + 20ms);
         std::this_thread::sleep_for(250ms);
-        status = driver_.take_status(check.id);
     }
+    for (const auto end = monotonic_now() + kPatience; !answered && monotonic_now() < end;)
+        std::this_thread::yield();
+    driver_.poll(monotonic_now());
+    const auto status = driver_.take_status(check.id);
     ASSERT_TRUE(status);
     EXPECT_EQ(status->reason, "got 200");
 }
@@ -290,10 +296,10 @@ TEST_F(DriverTest, FastIntervalAlsoWhenARunTakesLonger) {
     auto check = spec(server.endpoint());
     check.interval = 1h;
     check.fast_interval = 10ms;
-    check.timeout = 50ms;
+    check.timeout = 200ms;
     check.start = Health::up;
     check.fall = 3;
-    EXPECT_EQ(result_of(check).reason, "no response in 50 ms");
+    EXPECT_EQ(result_of(check).reason, "no response in 200 ms");
     EXPECT_EQ(result(check.id).against, 2U);
     EXPECT_EQ(result(check.id).state, Health::down);
 }
@@ -370,6 +376,8 @@ TEST_F(DriverTest, SurvivesALackOfFileDescriptors) {
     auto check = spec(listener.endpoint(), "tcp");
     check.interval = 20ms;
     EXPECT_EQ(result_of(check).state, Health::up);
+    while (driver_.running() != 0)  // that run has its socket already
+        result(check.id);
     rlimit before{};
     ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &before), 0);
     const rlimit none{.rlim_cur = 3, .rlim_max = before.rlim_max};

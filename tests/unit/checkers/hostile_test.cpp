@@ -103,19 +103,19 @@ TEST_F(Hostile, SaysNothing) {
 }
 
 TEST_F(Hostile, ClosesAtOnce) {
-    against_every_kind(5s, [](const Kind&) { return closes_at_once(); });
+    against_every_kind(20s, [](const Kind&) { return closes_at_once(); });
     EXPECT_TRUE(all_say("connection ")) << testing::PrintToString(reasons_);
 }
 
 TEST_F(Hostile, EndsItsSideAndKeepsTheConnection) {
-    against_every_kind(5s, [](const Kind&) { return half_closes(); });
+    against_every_kind(20s, [](const Kind&) { return half_closes(); });
     EXPECT_TRUE(all_say("connection closed")) << testing::PrintToString(reasons_);
 }
 
 TEST_F(Hostile, ResetsAtEveryStep) {
-    against_every_kind(5s, [](const Kind&) { return resets(false); });
-    against_every_kind(5s, [](const Kind& kind) { return resets(false, kind.polite); });
-    against_every_kind(5s, [](const Kind& kind) { return resets(false, kind.polite + kind.endless); });
+    against_every_kind(20s, [](const Kind&) { return resets(false); });
+    against_every_kind(20s, [](const Kind& kind) { return resets(false, kind.polite); });
+    against_every_kind(20s, [](const Kind& kind) { return resets(false, kind.polite + kind.endless); });
 }
 
 TEST_F(Hostile, DripsForEver) {

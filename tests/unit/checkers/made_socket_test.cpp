@@ -16,6 +16,7 @@
 #include "lvsd/runtime/fd_link.hpp"
 #include "server.hpp"
 #include "tests/unit/patience.hpp"
+#include "tests/unit/rights.hpp"
 
 namespace lvs::checkers {
 namespace {
@@ -27,7 +28,7 @@ protected:
     void SetUp() override { ASSERT_TRUE(driver_.open()); }
 
     static CheckSpec on_loopback(std::uint32_t id, const Endpoint& target) {
-        return {{.kind = "tcp", .interval = 100ms, .timeout = 300ms, .rise = 1, .fall = 1, .interface = "lo"},
+        return {{.kind = "tcp", .interval = 100ms, .timeout = kBeyondAPause, .rise = 1, .fall = 1, .interface = "lo"},
                 CheckId{id},
                 target};
     }
@@ -72,7 +73,7 @@ TEST_F(MadeSocketTest, WithoutAnAnswerNothingIsSaidOfTheServer) {
     const auto status = result(spec.id);
     EXPECT_EQ(status.outcome, Outcome::unchecked);
     EXPECT_EQ(status.state, Health::unknown);
-    EXPECT_EQ(status.reason, "not checked: lvsd made no socket in 300 ms");
+    EXPECT_EQ(status.reason, "not checked: lvsd made no socket in 3 s");
     // A later answer to the next question is as good as ever.
     ASSERT_TRUE(eventually([&] { return asked_.size() >= 2; }));
     driver_.give(spec.id, *make_socket(spec, Transport::tcp), monotonic_now());
@@ -127,7 +128,7 @@ TEST_F(MadeSocketTest, ADroppedCheckTakesItsSocketAlong) {
 }
 
 TEST(MadeSocket, HasTheMarkTheDeviceAndTheFamily) {
-    if (geteuid() != 0) GTEST_SKIP() << "needs root";
+    LVS_NEEDS(rights::may_mark_packets() && rights::has_ipv6());
     CheckSpec spec{
         {.kind = "tcp", .interface = "lo", .fwmark = Fwmark::of(77)}, CheckId{}, *parse_endpoint("[::1]:80")};
     const auto fd = make_socket(spec, Transport::udp);
@@ -206,7 +207,7 @@ std::optional<Verdict> ping(const Endpoint& target) {
 }
 
 TEST(MadeSocket, CarriesIcmpOfBothFamilies) {
-    if (geteuid() != 0) GTEST_SKIP() << "needs root";
+    LVS_NEEDS(rights::may_open_raw_sockets() && rights::has_ipv6());
     for (const auto* const target : {"127.0.0.1:0", "[::1]:0"}) {
         const auto verdict = ping(*parse_endpoint(target));
         ASSERT_TRUE(verdict) << target;

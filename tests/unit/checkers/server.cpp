@@ -62,11 +62,16 @@ void wait_for_end(int fd, const Server::Stopping& stopping) {
 }  // namespace
 
 Server::Server(Behaviour behaviour, std::uint16_t port)
-    : listener_(128, port), behaviour_(std::move(behaviour)), thread_([this] { serve(); }) {}
+    : listener_(SOMAXCONN, port), behaviour_(std::move(behaviour)), thread_([this] { serve(); }) {}
 
 Server::~Server() {
     stop_ = true;
     thread_.join();
+}
+
+bool Server::has_backlog() const {
+    pollfd entry{.fd = listener_.fd(), .events = POLLIN, .revents = 0};
+    return ::poll(&entry, 1, 0) > 0;
 }
 
 void Server::serve() {

@@ -40,6 +40,7 @@ public:
     Server& operator=(const Server&) = delete;
     [[nodiscard]] Endpoint endpoint() const { return listener_.endpoint(); }
     [[nodiscard]] int accepted() const { return accepted_; }
+    [[nodiscard]] bool has_backlog() const;
 
 private:
     void serve();

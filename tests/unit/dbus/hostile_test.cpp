@@ -13,6 +13,7 @@
 #include "lvsd/dbus/io/listener.hpp"
 #include "lvsd/dbus/io/properties.hpp"
 #include "peer.hpp"
+#include "tests/unit/rights.hpp"
 
 #ifdef LVSD_SANITIZED
 #include <sanitizer/allocator_interface.h>
@@ -131,11 +132,11 @@ TEST_F(DbusHostile, NumberOfClientsIsBounded) {
 }
 
 TEST_F(DbusHostile, OtherUsersCannotLockRootOut) {
-    if (::getuid() != 0) GTEST_SKIP() << "needs root";
+    LVS_NEEDS(rights::is_root());
     ASSERT_EQ(::chmod(directory_.c_str(), 0755), 0);
     std::vector<Fd> held;
     for (std::size_t i = 0; i < Listener::kClientsMax; ++i) {
-        if (::seteuid(static_cast<uid_t>(1000 + i)) != 0) GTEST_SKIP() << "needs other users";
+        LVS_NEEDS(::seteuid(static_cast<uid_t>(1000 + i)) == 0);
         held.push_back(connect_raw());
         ASSERT_EQ(::seteuid(0), 0);
     }
@@ -195,7 +196,7 @@ TEST_F(DbusHostile, ASlowSubscriberGetsTheNewestStateNotTheHistory) {
 }
 
 TEST_F(DbusHostile, NumberOfSubscribersIsBounded) {
-    if (::getuid() != 0) GTEST_SKIP() << "one user may not open as many connections";
+    LVS_NEEDS(rights::is_root());  // another user may not open as many connections
     std::vector<std::unique_ptr<Client>> clients;
     for (std::size_t i = 0; i < Link::kSubscribersMax; ++i) {
         clients.push_back(std::make_unique<Client>(socket_));

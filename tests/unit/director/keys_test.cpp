@@ -119,23 +119,6 @@ std::string with_key(std::string text, std::string_view key, std::string_view va
     return text.replace(start, text.find('\n', start + 1) - start, fmt::format("\n{} = {}", key, value));
 }
 
-// Pairs of valid texts that differ in this key.
-std::vector<std::pair<std::string, std::string>> changes_of(const Section& section, const KeySpec& key) {
-    std::vector<std::string> values{std::string(key.example), "true", "false", "0", "1", "21", "'other'", "['other']"};
-    for (const auto choice : key.choices)
-        values.push_back(fmt::format("'{}'", choice));
-    std::vector<std::pair<std::string, std::string>> out;
-    for (const auto& text : section.texts) {
-        const auto before = std::string(text).erase(text.find('@'), 1);
-        const auto former = parsed(before).config.value();
-        for (const auto& value : values)
-            if (const auto next = parsed(with_key(text, key.key, value)).config; next && *next != former)
-                out.emplace_back(before, with_key(text, key.key, value));
-        if (out.size() >= 10) break;  // that is enough
-    }
-    return out;
-}
-
 auto derived(const Desired& desired) {
     std::vector<std::vector<std::uint8_t>> proxied;
     for (const auto& each : desired.proxy.value)
@@ -173,29 +156,64 @@ auto history(Rig& rig) {
     return out;
 }
 
+void warm_up(Rig& rig) {
+    rig.host.full_nat.module = FullNatFacts::Module::ours;
+    rig.host.full_nat.has_idle_timeout = true;
+    rig.wait(std::chrono::seconds(2));
+}
+
+// Many keys share a text.
+const auto& history_without_reload(const std::string& text) {
+    static std::map<std::string, decltype(history(std::declval<Rig&>()))> known;
+    if (!known.contains(text)) {
+        Rig rig(text);
+        warm_up(rig);
+        known.emplace(text, history(rig));
+    }
+    return known.at(text);
+}
+
 bool has_effect(const std::string& before, const std::string& after, bool needs_restart) {
-    Rig same(before), changed(before);
-    same.host.full_nat.module = changed.host.full_nat.module = FullNatFacts::Module::ours;
-    same.host.full_nat.has_idle_timeout = changed.host.full_nat.has_idle_timeout = true;
-    same.wait(std::chrono::seconds(2));
-    changed.wait(std::chrono::seconds(2));
+    Rig changed(before);
+    warm_up(changed);
     const auto answer = changed.reload(dbus::Command::Verb::apply, after);
     EXPECT_THAT(answer.text, testing::HasSubstr(R"("keys":[{)")) << after << answer.error_text;
     const auto warns = [](const std::string& line) { return line.contains("only after a restart"); };
     EXPECT_EQ(std::ranges::any_of(changed.warnings, warns), needs_restart) << after;
-    return needs_restart || history(same) != history(changed);
+    return needs_restart || history_without_reload(before) != history(changed);
+}
+
+enum class Found : std::uint8_t { no_valid_change, no_effect, effect };
+
+// Changes the key in the texts of its section, until a change has an effect.
+Found try_key(const Section& section, const KeySpec& key) {
+    constexpr int kEnough = 10;
+    std::vector<std::string> values{std::string(key.example), "true", "false", "0", "1", "21", "'other'", "['other']"};
+    for (const auto choice : key.choices)
+        values.push_back(fmt::format("'{}'", choice));
+    int changes = 0;
+    for (const auto& text : section.texts) {
+        const auto before = std::string(text).erase(text.find('@'), 1);
+        const auto former = parsed(before).config.value();
+        for (const auto& value : values) {
+            const auto after = with_key(text, key.key, value);
+            if (const auto next = parsed(after).config; !next || *next == former) continue;
+            if (has_effect(before, after, section.members.access(key).needs_restart)) return Found::effect;
+            ++changes;
+        }
+        if (changes >= kEnough) break;
+    }
+    return changes == 0 ? Found::no_valid_change : Found::no_effect;
 }
 
 TEST(Keys, AReloadAppliesEachKeyOrWarns) {
     for (const auto& section : sections())
         for (const auto& key : section.members.keys()) {
             const auto name = fmt::format("{}.{}", section.name, key.key);
-            const auto changes = changes_of(section, key);
-            EXPECT_EQ(changes.empty(), kNotAlone.contains(name)) << name << ": give it a valid text in sections()";
-            const bool acts = std::ranges::any_of(changes, [&](const auto& change) {
-                return has_effect(change.first, change.second, section.members.access(key).needs_restart);
-            });
-            EXPECT_NE(acts, kOfDrivers.contains(name) || kOfSituations.contains(name) || changes.empty()) << name;
+            const auto found = try_key(section, key);
+            EXPECT_EQ(found == Found::no_valid_change, kNotAlone.contains(name))
+                << name << ": give it a valid text in sections()";
+            EXPECT_EQ(found == Found::no_effect, kOfDrivers.contains(name) || kOfSituations.contains(name)) << name;
         }
 }
 

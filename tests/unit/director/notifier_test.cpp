@@ -5,6 +5,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <pwd.h>
 
 #include <filesystem>
 #include <fstream>
@@ -121,7 +122,7 @@ protected:
     void configure(const std::string& script, Duration timeout = 20s) {
         auto config = sample();
         config.routers.clear();
-        config.notify.user = "root";
+        config.notify.user = ::getpwuid(::geteuid())->pw_name;
         config.notify.timeout = timeout;
         config.notify.command = {"/bin/sh", "-c", script};
         notifier_.configure(config);

@@ -12,6 +12,7 @@
 #include "lvsd/preflight/io/programs.hpp"
 #include "lvsd/preflight/preflight.hpp"
 #include "tests/unit/engine/builder.hpp"
+#include "tests/unit/rights.hpp"
 
 namespace lvs::director {
 namespace {
@@ -75,7 +76,7 @@ TEST_F(Programs, ThatCanRunCauseNoWarning) {
 }
 
 TEST_F(Programs, ThatCannotRunAreNamedWithTheReason) {
-    if (::geteuid() != 0) GTEST_SKIP() << "this needs root";
+    LVS_NEEDS(rights::is_root());
     EXPECT_THAT(warnings_for(folder_ / "missing"), ElementsAre(HasSubstr("missing does not exist")));
     EXPECT_THAT(warnings_for(folder_ / "data"), ElementsAre(HasSubstr("user nobody may not run")));
     EXPECT_THAT(warnings_for(folder_ / "closed/good"), ElementsAre(HasSubstr("because of the permissions of")));

@@ -2,12 +2,12 @@
 //
 // Two wardens with the same handoff, in a network namespace of their own.
 #include <gtest/gtest.h>
-#include <sched.h>
 
 #include <thread>
 
 #include "lvsd/config/config.hpp"
 #include "lvsd/warden/io/interim_vrrp.hpp"
+#include "tests/unit/rights.hpp"
 
 namespace lvs::warden {
 namespace {
@@ -38,8 +38,9 @@ void take_over_from_two_wardens() {
 }
 
 TEST(Warden, ASecondOneLeavesTheRoutersToTheNextLvsd) {
+    LVS_NEEDS(rights::may_enter_network_namespace());
     const auto in_namespace = [] {
-        if (::unshare(::geteuid() == 0 ? CLONE_NEWNET : CLONE_NEWUSER | CLONE_NEWNET) != 0) ::_exit(2);
+        if (!rights::enter_network_namespace()) ::_exit(2);
         take_over_from_two_wardens();
         ::_exit(testing::Test::HasFailure() ? 1 : 0);
     };

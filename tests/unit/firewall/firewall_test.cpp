@@ -5,13 +5,13 @@
 #include "lvsd/firewall/firewall.hpp"
 
 #include <gmock/gmock.h>
-#include <sched.h>
 #include <unistd.h>
 
 #include <cstdio>
 #include <cstring>
 
 #include "lvsd/firewall/io/nftables.hpp"
+#include "tests/unit/rights.hpp"
 
 namespace lvs::firewall {
 namespace {
@@ -30,12 +30,13 @@ constexpr Tracking kTracked{.is_on = true}, kStrict{.is_loose = false};
 
 class Firewall : public testing::Test {
 protected:
-    static void SetUpTestSuite() {
-        ASSERT_EQ(::unshare(::geteuid() == 0 ? CLONE_NEWNET : CLONE_NEWUSER | CLONE_NEWNET), 0) << std::strerror(errno);
+    void SetUp() override {
+        LVS_NEEDS(rights::has_program("nft") && rights::has_program("iptables-nft-restore") &&
+                  rights::enter_network_namespace());
     }
 
     void load(const std::string& program, const std::string& input = "") {
-        FILE* pipe = ::popen(program.c_str(), "w");
+        FILE* pipe = ::popen(rights::with_sbin(program).c_str(), "w");
         ASSERT_NE(pipe, nullptr);
         std::fputs(input.c_str(), pipe);
         ASSERT_EQ(::pclose(pipe), 0) << input;

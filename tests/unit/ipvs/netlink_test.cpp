@@ -7,6 +7,7 @@
 
 #include "tests/unit/ipvs/fake_kernel.hpp"
 #include "tests/unit/ipvs/random_table.hpp"
+#include "tests/unit/patience.hpp"
 
 namespace lvs::ipvs {
 namespace {
@@ -19,12 +20,12 @@ const DestKey kOne{*parse_endpoint("10.0.0.1:80")};
 
 class KernelTest : public ::testing::Test {
 protected:
-    Kernel make(Duration timeout = 5s, std::size_t window = 64) {
+    Kernel make(Duration timeout = kPatience, std::size_t window = 64) {
         return Kernel(loop_, {timeout, window, false, [this] { return fake_.connect(); }});
     }
     template <class T>
     T wait(std::optional<T>& result) {
-        const auto deadline = std::chrono::steady_clock::now() + 20s;
+        const auto deadline = std::chrono::steady_clock::now() + kPatience;
         while (!result && std::chrono::steady_clock::now() < deadline) {
             loop_.restart();
             loop_.run_one_for(1s);
@@ -79,7 +80,7 @@ TEST_F(KernelTest, ReadsNamedServicesOnly) {
 
 TEST_F(KernelTest, WritesInBoundedBatches) {
     const auto desired = test::RandomTables(2).table(600);
-    auto kernel = make(5s, 16);
+    auto kernel = make(kPatience, 16);
     const auto plan = diff(desired, {}, {});
     ASSERT_GT(plan.size(), 500U);
     const auto report = apply(kernel, plan);
@@ -124,7 +125,7 @@ TEST_F(KernelTest, OneRefusalDoesNotStopTheRest) {
 
 TEST_F(KernelTest, WithoutPermissionItStopsAtOnce) {
     fake_.permission_error = EPERM;
-    auto kernel = make(5s, 4);
+    auto kernel = make(kPatience, 4);
     const auto report = apply(kernel, std::vector<Command>(100, on_service(Verb::add_service, kWeb)));
     ASSERT_TRUE(report.fatal.has_value());
     EXPECT_NE(report.fatal->context.find("CAP_NET_ADMIN"), std::string::npos);
@@ -184,7 +185,7 @@ TEST_F(KernelTest, ADumpThatIsNotConsistentIsReadAgain) {
 }
 
 TEST_F(KernelTest, ALostAnswerIsToldAndNotAHang) {
-    auto kernel = make(50ms);
+    auto kernel = make(kBeyondAPause);
     ASSERT_TRUE(read(kernel).has_value());
     fake_.swallow = 1;
     const auto table = read(kernel);
@@ -201,7 +202,7 @@ TEST_F(KernelTest, ALostAnswerIsToldAndNotAHang) {
 }
 
 TEST_F(KernelTest, CannotOpenIsAnError) {
-    Kernel kernel(loop_, {5s, 64, false, [] { return fail(std::errc::too_many_files_open, "open"); }});
+    Kernel kernel(loop_, {kPatience, 64, false, [] { return fail(std::errc::too_many_files_open, "open"); }});
     const auto table = read(kernel);
     ASSERT_FALSE(table.has_value());
     EXPECT_EQ(table.error().code, std::errc::too_many_files_open);
@@ -275,10 +276,10 @@ TEST(Modprobe, EndsForAnUnknownModuleToo) {
     asio::io_context loop;
     test::FakeKernel fake(loop);
     fake.family = 0;
-    Kernel kernel(loop, {5s, 64, true, [&fake] { return fake.connect(); }});
+    Kernel kernel(loop, {kPatience, 64, true, [&fake] { return fake.connect(); }});
     bool refused = false;
     kernel.read([&refused](const Result<Table>& table) { refused = !table.has_value(); });
-    const auto deadline = std::chrono::steady_clock::now() + 20s;
+    const auto deadline = std::chrono::steady_clock::now() + kPatience;
     while (!refused && std::chrono::steady_clock::now() < deadline)
         loop.run_one_for(1s);
     EXPECT_TRUE(refused);

@@ -12,6 +12,7 @@
 
 #include "tests/unit/ipvs/fake_kernel.hpp"
 #include "tests/unit/ipvs/random_table.hpp"
+#include "tests/unit/patience.hpp"
 
 namespace lvs::ipvs {
 namespace {
@@ -26,7 +27,7 @@ protected:
     }
     template <class Condition>
     bool wait(Condition condition) {
-        const auto deadline = std::chrono::steady_clock::now() + 20s;
+        const auto deadline = std::chrono::steady_clock::now() + kPatience;
         while (!condition() && std::chrono::steady_clock::now() < deadline) {
             loop_.restart();
             loop_.run_one_for(1s);
@@ -46,8 +47,8 @@ protected:
 
     asio::io_context loop_;
     test::FakeKernel fake_{loop_};
-    Kernel kernel_{loop_,
-                   {5s, 64, false, [this] { return fake_.connect(); }, [this] { return fake_.connect_watch(); }}};
+    Kernel kernel_{
+        loop_, {kPatience, 64, false, [this] { return fake_.connect(); }, [this] { return fake_.connect_watch(); }}};
     Owned owned_;  // by the former run
     std::optional<Reconciler> reconciler_;
     std::vector<ReconcileEvent> events_;

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "lvsd/runtime/socket_options.hpp"
+#include "tests/unit/patience.hpp"
 
 namespace lvs::ipvs {
 namespace {
@@ -55,7 +56,7 @@ TEST_F(WatchTest, ALossIsToldAgainWhenAllThatWaitedIsRead) {
         losses += news.lost ? 1 : 0;
         if (!std::exchange(said, true)) say();
     });
-    while (loop_.run_one_for(std::chrono::milliseconds(200)) > 0)
+    while (loop_.run_one_for(losses < 2 ? kPatience : std::chrono::milliseconds(200)) > 0)
         continue;
     EXPECT_EQ(losses, 2);
     watch->close();

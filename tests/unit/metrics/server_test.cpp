@@ -15,7 +15,9 @@
 #include <fstream>
 
 #include "../state/sample.hpp"
+#include "lvsd/runtime/clock.hpp"
 #include "lvsd/runtime/runtime.hpp"
+#include "tests/unit/patience.hpp"
 
 namespace lvs::metrics {
 namespace {
@@ -23,8 +25,6 @@ namespace {
 using namespace std::chrono_literals;
 using testing::HasSubstr;
 namespace fs = std::filesystem;
-
-constexpr Duration kPatience = 30s;
 
 class ServerTest : public testing::Test {
 protected:
@@ -186,19 +186,19 @@ TEST_F(ServerTest, ASlowReaderHoldsNobodyUp) {
     EXPECT_GT(all.size(), 5'000'000U);
 }
 
-// While 10,000 servers are written, the loop's other work never waits for more than a slice. The bound is
-// wide for a busy machine; all slices together take far longer.
+// While 10,000 servers are written, the loop's other work never waits for more than a slice. The wait is
+// measured in processor time, so that a busy machine does not matter.
 TEST_F(ServerTest, TenThousandServersDelayNothing) {
     snapshot_ = std::make_shared<const state::Snapshot>(state::large_sample(2000, 5));
     listen();
     asio::steady_timer timer(loop_);
-    Duration worst{}, last = monotonic_now().time_since_epoch();
+    Duration worst{}, last = Duration(read_clock_ns(CLOCK_THREAD_CPUTIME_ID));
     int ticks = 0;
     std::function<void()> tick = [&] {
         timer.expires_after(1ms);
         timer.async_wait([&](error_code error) {
             if (error) return;
-            const auto now = monotonic_now().time_since_epoch();
+            const auto now = Duration(read_clock_ns(CLOCK_THREAD_CPUTIME_ID));
             worst = std::max<Duration>(worst, now - last);
             last = now;
             ++ticks;

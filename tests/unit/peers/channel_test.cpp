@@ -182,6 +182,19 @@ TEST_F(Peers, ASilentDirectorIsGoneAndComesBack) {
     EXPECT_EQ(a.count(NoticeKind::present), 2);
 }
 
+TEST_F(Peers, APauseOfBothDirectorsMakesNeitherSeemGone) {
+    auto& a = add("lb-a");
+    auto& b = add("lb-b");
+    run(kSecond);
+    now_ += 2 * kSecond;
+    run(kSecond);
+    EXPECT_EQ(a.count(NoticeKind::gone) + b.count(NoticeKind::gone), 0);
+    cut_ = {"eth0"};
+    now_ += 2 * kSecond;
+    run(2 * kInterval);
+    EXPECT_EQ(only(a).state, State::gone) << "it is still silent at the next tick";
+}
+
 TEST_F(Peers, ADirectorThatStopsSaysSo) {
     auto& a = add("lb-a");
     auto& b = add("lb-b");

@@ -20,6 +20,7 @@
 
 #include "lvsd/runtime/clock.hpp"
 #include "tests/unit/patience.hpp"
+#include "tests/unit/rights.hpp"
 
 namespace lvs::runner {
 namespace {
@@ -27,6 +28,13 @@ namespace {
 using namespace std::chrono_literals;
 using testing::HasSubstr;
 namespace fs = std::filesystem;
+
+// An orphan stays a zombie until the first process reaps it, which that of a container may never do.
+bool has_ended(pid_t pid) {
+    std::string stat;
+    std::getline(std::ifstream("/proc/" + std::to_string(pid) + "/stat"), stat);
+    return stat.empty() || stat.contains(") Z ");
+}
 
 class RunnerTest : public testing::Test {
 protected:
@@ -141,7 +149,7 @@ TEST_F(RunnerTest, WhatCannotBeStartedIsNamed) {
 }
 
 TEST_F(RunnerTest, RunsAsTheUserWithNothingOfRootsLeft) {
-    if (geteuid() != 0) GTEST_SKIP() << "needs root";
+    LVS_NEEDS(rights::is_root());
     make();
     auto command = shell("id -u; id -G; grep -E '^Cap(Prm|Eff|Amb)' /proc/self/status");
     command.user = "nobody";
@@ -155,14 +163,28 @@ TEST_F(RunnerTest, AHungProgramDiesWithItsGroupAtTheDeadline) {
     // Ignores every polite signal, and has a child that does so, too.
     const auto script = "trap '' TERM INT HUP; (trap '' TERM; sleep 600) & echo $! > " + path("child") +
                         "; echo waiting; while true; do sleep 600; done";
-    const auto end = result(shell(script, 300ms));
+    const auto end = result(shell(script, kBeyondAPause));
     EXPECT_EQ(end.how, CommandEnd::How::timed_out);
     EXPECT_EQ(end.output, "waiting\n");
-    EXPECT_GE(end.took, 300ms);
+    EXPECT_GE(end.took, kBeyondAPause);
     const auto child = number_in("child");
     ASSERT_GT(child, 0);
     EXPECT_TRUE(eventually([child] { return kill(child, 0) != 0; }));
     EXPECT_TRUE(eventually([this] { return children().empty(); }));  // no zombie either
+}
+
+// As when a virtual machine is moved: the clock runs on while the runner and its program stand still.
+TEST_F(RunnerTest, APauseOfTheHostDoesNotCountForTheDeadline) {
+    make({.silence = kPatience});
+    run("a", shell("echo $$ > " + path("pid") + "; until [ -e " + path("go") + " ]; do sleep 0.01; done; sleep 0.1",
+                   kBeyondAPause));
+    ASSERT_TRUE(eventually([this] { return number_in("pid") > 0; }));
+    ASSERT_EQ(kill(*runner_->pid(), SIGSTOP), 0);
+    io_.run_for(kBeyondAPause);
+    ASSERT_EQ(kill(*runner_->pid(), SIGCONT), 0);
+    write("go", "");
+    ASSERT_TRUE(eventually([this] { return !ends_.empty(); }));
+    EXPECT_TRUE(ends_[0].is_success()) << to_string(ends_[0]);
 }
 
 TEST_F(RunnerTest, WhatAProgramLeavesInItsGroupEndsWithIt) {
@@ -243,7 +265,7 @@ TEST_F(RunnerTest, AShortageIsNamedAndPasses) {
 }
 
 TEST_F(RunnerTest, ALackOfProcessesIsNamedAndPasses) {
-    if (geteuid() != 0) GTEST_SKIP() << "needs root";
+    LVS_NEEDS(rights::is_root());
     make();
     auto command = shell("true");
     command.user = "nobody";
@@ -277,7 +299,7 @@ TEST_F(RunnerTest, WhenItsProcessIsKilledProgramsAreLostAndTheRestGoesOn) {
     ASSERT_TRUE(eventually([this] { return ends_.size() == 2; }));
     EXPECT_EQ(ends_[0].how, CommandEnd::How::lost);
     EXPECT_EQ(ends_[1].output, "after\n");
-    EXPECT_TRUE(eventually([pid] { return kill(pid, 0) != 0; }));
+    EXPECT_TRUE(eventually([pid] { return has_ended(pid); }));
     EXPECT_EQ(losses_, 1);
     EXPECT_EQ(starts_, 2);
 }
@@ -332,7 +354,7 @@ TEST_F(RunnerTest, ProcessesThatCannotBeReapedHoldUpNobodyAndAreFew) {
         ASSERT_TRUE(result(shell("true")).is_success());  // in a process that came for the last one
         const auto pid = *runner_->pid();
         auto& tracer = traced[pid] = std::make_unique<Tracer>(pid);
-        if (!tracer->traces()) GTEST_SKIP() << "needs the right to trace";
+        LVS_NEEDS(tracer->traces());
         ASSERT_EQ(kill(pid, SIGKILL), 0);
         ASSERT_TRUE(eventually([&] { return losses_ >= number; }));
     }
@@ -359,7 +381,7 @@ TEST_F(RunnerTest, StopEndsEverythingItRuns) {
     ASSERT_TRUE(eventually([this] { return number_in("pid") > 0; }));
     const auto pid = number_in("pid");
     runner_->stop();
-    EXPECT_TRUE(eventually([pid] { return kill(pid, 0) != 0; }));
+    EXPECT_TRUE(eventually([pid] { return has_ended(pid); }));
     EXPECT_TRUE(ends_.empty());
     io_.restart();
     io_.run();  // nothing is left to wait for

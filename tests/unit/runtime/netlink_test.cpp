@@ -9,24 +9,20 @@
 #include <gtest/gtest.h>
 #include <linux/rtnetlink.h>
 #include <netlink/attr.h>
-#include <sched.h>
 #include <sys/socket.h>
 
 #include <cerrno>
 #include <cstring>
+
+#include "tests/unit/rights.hpp"
 
 namespace lvs::netlink {
 namespace {
 
 class NetlinkTest : public testing::Test {
 protected:
-    static void SetUpTestSuite() {
-        if (::geteuid() != 0) {
-            ASSERT_EQ(::unshare(CLONE_NEWUSER), 0) << std::strerror(errno);
-        }
-    }
     void SetUp() override {
-        ASSERT_EQ(::unshare(CLONE_NEWNET), 0) << std::strerror(errno);
+        LVS_NEEDS(rights::enter_network_namespace());
         ASSERT_TRUE(socket_.open({}));
     }
 

@@ -11,6 +11,7 @@
 
 #include "lvsd/runtime/processors.hpp"
 #include "lvsd/runtime/runtime.hpp"
+#include "tests/unit/rights.hpp"
 
 namespace lvs {
 namespace {
@@ -48,7 +49,8 @@ TEST(Processors, FollowTheQuotaOfEachCgroupAbove) {
 TEST(Clock, WallClockOfAMomentAgoIsBehindNow) {
     const auto now = wall_clock_ns();
     const auto then = wall_clock_ns_of(monotonic_now() - 5s);
-    EXPECT_NEAR(static_cast<double>(now - then), 5e9, 1e9);
+    const auto took = static_cast<double>(wall_clock_ns() - now);
+    EXPECT_NEAR(static_cast<double>(now - then), 5e9, 1e6 + took);
 }
 
 TEST(Files, WriteReplacesWholeFiles) {
@@ -61,7 +63,7 @@ TEST(Files, WriteReplacesWholeFiles) {
 }
 
 TEST(Files, AFullDiskLeavesTheOldContent) {
-    if (!std::filesystem::exists("/dev/full")) GTEST_SKIP() << "no /dev/full";
+    LVS_NEEDS(std::filesystem::exists("/dev/full"));
     const TempDir dir;
     const auto path = dir.file("state");
     ASSERT_TRUE(write_file_atomically(path, "old").has_value());

@@ -27,11 +27,11 @@ static_assert(!Mixes<Time, lvs::Time> && !Mixes<lvs::Time, Time>);
 
 TEST(Clock, AMomentIsTheSameByBothClocks) {
     const auto before = monotonic_now();
-    const auto now = boottime_now();
+    const auto now = to_monotonic(boottime_now());
     const auto after = monotonic_now();
-    constexpr auto kBetweenTwoReadings = std::chrono::milliseconds(50);  // the test may be interrupted there
-    EXPECT_GE(to_monotonic(now), before - kBetweenTwoReadings);
-    EXPECT_LE(to_monotonic(now), after + kBetweenTwoReadings);
+    const auto took = after - before;  // the conversion reads two clocks, and may be interrupted between them
+    EXPECT_GE(now, before - took);
+    EXPECT_LE(now, after + took);
 }
 
 TEST(Clock, NeverStaysNever) {

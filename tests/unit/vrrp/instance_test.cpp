@@ -6,7 +6,6 @@
 #include <gtest/gtest.h>
 #include <linux/if_addr.h>
 #include <poll.h>
-#include <sched.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -14,6 +13,8 @@
 #include <cstring>
 #include <optional>
 #include <vector>
+
+#include "tests/unit/rights.hpp"
 
 namespace lvs::vrrp::io {
 namespace {
@@ -81,9 +82,9 @@ Router router(std::initializer_list<const char*> addresses) {
 
 class InstanceTest : public ::testing::Test {
 protected:
-    static void SetUpTestSuite() {
-        ASSERT_EQ(::unshare(::geteuid() == 0 ? CLONE_NEWNET : CLONE_NEWUSER | CLONE_NEWNET), 0) << std::strerror(errno);
-        ASSERT_EQ(std::system("ip link set lo up"), 0);
+    void SetUp() override {
+        LVS_NEEDS(rights::has_program("ip") && rights::enter_network_namespace());
+        ASSERT_EQ(std::system(rights::with_sbin("ip link set lo up").c_str()), 0);
     }
     // Adverts by a socket of the loopback interface.
     void use_socket(Router& spec) {

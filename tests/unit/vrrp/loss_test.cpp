@@ -7,7 +7,6 @@
 #include <linux/seccomp.h>
 #include <net/if.h>
 #include <poll.h>
-#include <sched.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -25,6 +24,8 @@
 #include <string>
 #include <thread>
 
+#include "tests/unit/patience.hpp"
+#include "tests/unit/rights.hpp"
 #include "vrrp/io/io.hpp"
 #include "vrrp/io/link.hpp"
 #include "vrrp/io/route.hpp"
@@ -34,12 +35,10 @@ namespace {
 
 class LossTest : public ::testing::Test {
 protected:
-    static void SetUpTestSuite() {
-        ASSERT_EQ(::unshare(::geteuid() == 0 ? CLONE_NEWNET : CLONE_NEWUSER | CLONE_NEWNET), 0) << std::strerror(errno);
-    }
+    void SetUp() override { LVS_NEEDS(rights::has_program("ip") && rights::enter_network_namespace()); }
 
     static void ip(const std::string& lines, const std::string& option = "-4") {
-        FILE* batch = ::popen(("ip " + option + " -batch -").c_str(), "w");
+        FILE* batch = ::popen(rights::with_sbin("ip " + option + " -batch -").c_str(), "w");
         ASSERT_NE(batch, nullptr);
         std::fwrite(lines.data(), 1, lines.size(), batch);
         ASSERT_EQ(::pclose(batch), 0);
@@ -50,13 +49,14 @@ protected:
         ASSERT_EQ(::setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &octets, sizeof octets), 0);
     }
 
-    static bool is_readable(int fd, std::chrono::milliseconds wait = {}) {
+    static bool is_readable(int fd, Duration wait = {}) {
         pollfd waiter{.fd = fd, .events = POLLIN, .revents = 0};
-        return ::poll(&waiter, 1, static_cast<int>(wait.count())) > 0;
+        return ::poll(&waiter, 1, static_cast<int>(wait / std::chrono::milliseconds(1))) > 0;
     }
 };
 
 TEST_F(LossTest, ARuleThatGoesBehindTheFirstWordOfALossIsMissed) {
+    LVS_NEEDS(::access("/proc/net/if_inet6", F_OK) == 0);
     const auto ours = std::to_string(kAddressMark);
     std::string flood;
     for (int i = 0; i < 3000; ++i) {
@@ -107,7 +107,7 @@ TEST_F(LossTest, AnInterfaceThatChangesWhileEverythingIsReadAgainIsKnown) {
         (void)links.read();
         other.join();
         while (is_readable(links.fd()) ||  // a carrier comes some time after its interface
-               (links.find("v0")->up != up && is_readable(links.fd(), std::chrono::seconds(5))))
+               (links.find("v0")->up != up && is_readable(links.fd(), kPatience)))
             (void)links.read();
         ASSERT_EQ(links.find("v0")->up, up) << "round " << round;
     }
@@ -148,6 +148,8 @@ TEST_F(LossTest, InterfacesThatCannotBeReadAgainStayKnownUntilTheyCan) {
     LinkTable links;
     ASSERT_TRUE(links.open());
     ASSERT_NE(links.find("w0"), nullptr);
+    while (!links.find("w0")->up && is_readable(links.fd(), kPatience))
+        (void)links.read();
     give_room(links.fd(), 4 * 1024);
     std::string flood;
     for (int i = 0; i < 400; ++i)

@@ -1,9 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""lvs_ipvs_io against the kernel's own IPVS, with ipvsadm as witness and as vandal.
-
-Runs inside a virtual machine: tests/lab run --ipvs stock -- /usr/bin/python3 -m pytest tests/vm/daemon/test_ipvs_netlink.py
-LVSD_BIN names the folder of the built programs; without it the newest build is used.
-"""
+"""lvs_ipvs_io against the kernel's own IPVS, with ipvsadm as witness and as vandal."""
 import os
 import pathlib
 import select
@@ -14,23 +10,12 @@ import pytest
 
 from labkit import ipvs_modules
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
 SWITCH = pathlib.Path("/proc/sys/kernel/modprobe")
 
 
-def keeper_path():
-    if "LVSD_BIN" in os.environ:
-        return pathlib.Path(os.environ["LVSD_BIN"]) / "ipvs_keeper"
-    built = sorted(ROOT.glob("build/*/bin/ipvs_keeper"), key=lambda path: path.stat().st_mtime)
-    return built[-1] if built else pathlib.Path("ipvs_keeper")
-
-
-def kernel_has_ipvs():
-    subprocess.run(["modprobe", "ip_vs"], capture_output=True)
-    return pathlib.Path("/proc/net/ip_vs").exists()
-
-
-pytestmark = pytest.mark.skipif(not kernel_has_ipvs(), reason="needs a kernel with IPVS: run it in tests/lab run")
+@pytest.fixture(scope="module", autouse=True)
+def ipvs_is_loaded():
+    subprocess.run(["modprobe", "ip_vs"], check=True)
 
 
 def ipvsadm(*args, stdin=None):
@@ -53,7 +38,7 @@ def wait_for(condition, seconds=60):
 class Keeper:
     def __init__(self, state, interval_ms=3_600_000, *options):
         self.process = subprocess.Popen(
-            [keeper_path(), str(state), str(interval_ms), *options], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0
+            ["ipvs_keeper", str(state), str(interval_ms), *options], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0
         )
         self.text = b""
         self.lines = []

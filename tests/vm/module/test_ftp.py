@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from labkit import ipvs_modules, packages, topology
+from labkit import ipvs_modules, topology
 from labkit.cluster import Cluster
 from labkit.director import Director
 from labkit.waiting import wait_for
@@ -130,7 +130,7 @@ def cluster():
                 server.start("vsftpd", ["vsftpd", conf])
             else:
                 conf.write_text(PROFTPD.format(root=root, run=server.directory))
-                server.start("proftpd", [packages.unpacked("proftpd-core") / "usr/sbin/proftpd", "-n", "-c", conf])
+                server.start("proftpd", ["proftpd", "-n", "-c", conf])
         made["s1"].start("pieces", [sys.executable, "-c", PIECES])
         for server in (made["s1"], made["s2"]):
             wait_for(lambda: made["d1"].run(["curl", "-s", f"ftp://{server.address()}/name"], check=False).returncode == 0,
