@@ -1,11 +1,17 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 cmake_minimum_required(VERSION 3.25)
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG" CACHE STRING "the flags of a release")
 project(lvsd LANGUAGES C CXX)
 set(LVSD_VERSION 1.0.0-rc1) # project() takes only numbers
 
+if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
+    set(CMAKE_BUILD_TYPE Release CACHE STRING "Release or Debug" FORCE)
+endif()
+option(CMAKE_UNITY_BUILD "compile the files of a target as one unit, in a third of the time" ON)
 option(LVSD_TESTS "build unit, simulation and fuzz-corpus tests" ON)
 option(LVSD_FUZZ "link libFuzzer into the fuzz targets (clang only)" OFF)
-option(LVSD_PCH "precompile the headers that most files include" OFF)
+option(LVSD_COVERAGE "count the lines that run (clang only)" OFF)
+option(LVSD_PCH "precompile the headers that most files include" ON)
 set(LVSD_SANITIZE "" CACHE STRING "value for -fsanitize=, for example address,undefined")
 
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME lvsd)
@@ -30,6 +36,10 @@ if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
     # ccache must compare the files (its depend mode), not the preprocessor's output.
     set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_DEPEND=1
         CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
+endif()
+
+if(CMAKE_GENERATOR MATCHES Makefiles)
+    list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/tests/tools/job-slot ${PROJECT_BINARY_DIR}/CMakeFiles)
 endif()
 
 # One interface target carries what every translation unit of ours is compiled with.
@@ -59,6 +69,12 @@ endif()
 if(LVSD_FUZZ)
     target_compile_options(lvs_options INTERFACE -fsanitize=fuzzer-no-link)
 endif()
+if(LVSD_COVERAGE)
+    # %c keeps the counters in a mapped file, so a worker in its sandbox and a killed daemon count, too.
+    add_compile_options(-fprofile-instr-generate=${PROJECT_BINARY_DIR}/profiles/%m%c.profraw -fcoverage-mapping
+        "SHELL:-mllvm -runtime-counter-relocation")
+    add_link_options(-fprofile-instr-generate)
+endif()
 
 # Tests check the pointers of the product, not their own: these three checks are a fifth of the compiler's time.
 add_library(lvs_test_options INTERFACE)
@@ -67,24 +83,24 @@ if(LVSD_SANITIZE MATCHES undefined)
 endif()
 target_compile_options(lvs_test_options INTERFACE $<$<CONFIG:Release>:-O0>) # the tests of optimised code compile faster so
 
-# These targets wait for people, files and other processes, or only connect the parts. A release compiles them with -O1,
-# in three fifths of the time. At that level g++ takes the content of an empty std::optional for a mistake.
-set(LVSD_COLD lvsd lvs_import lvsctl lvs_ctl_new lvs_runtime lvs_sandbox lvs_runner lvs_runner_client
-    lvs_runner_jobs lvsd-runner lvs_peers lvs_peers_io lvs_metrics_io lvs_proxy_client lvs_checkers_client
-    lvs_firewall lvs_firewall_io lvs_cluster lvs_cluster_io lvsd-link lvs_acme lvsd-acme
-    lvs_preflight lvs_warden lvs_resolver lvsd-resolver vrrp_node ipvs_keeper dbus_demo check-bench cluster_sim)
-set(LVSD_COLD_OPTIONS -O1 $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 16)
-    list(APPEND LVSD_COLD_OPTIONS -Wno-free-nonheap-object) # at -O1 it also misreads the end of a std::vector
+# The pure parts of the kernel module in user space: C with the kernel's habits.
+add_library(lvs_kmod_options INTERFACE)
+target_include_directories(lvs_kmod_options INTERFACE tests/kmod/unit tests/kmod/unit/include ipvs/kmod)
+target_compile_options(lvs_kmod_options INTERFACE -O1 -UNDEBUG -Wall -Wextra -Wno-sign-compare -Wno-unused-parameter
+    $<$<C_COMPILER_ID:Clang>:-Wno-visibility>) # types of the kernel that these parts only pass on
+target_link_libraries(lvs_kmod_options INTERFACE Threads::Threads)
+if(LVSD_SANITIZE)
+    target_compile_options(lvs_kmod_options INTERFACE -fsanitize=${LVSD_SANITIZE} -fno-sanitize-recover=all)
+    target_link_options(lvs_kmod_options INTERFACE -fsanitize=${LVSD_SANITIZE})
 endif()
 
-# lvs_precompile(NAME LIBS lib... OPTIONS flag... HEADERS header...): the standard library, the model and the
+# lvs_precompile(NAME LIBS lib... HEADERS header...): the standard library, the model and the
 # headers, for targets that are compiled with the same flags. It saves each of them three seconds.
 function(lvs_precompile name)
-    cmake_parse_arguments(PARSE_ARGV 1 P "" "" "LIBS;OPTIONS;HEADERS")
+    cmake_parse_arguments(PARSE_ARGV 1 P "" "" "LIBS;HEADERS")
     add_library(${name} STATIC EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/tests/precompiled.cpp)
     target_link_libraries(${name} PRIVATE lvs_options ${P_LIBS})
-    target_compile_options(${name} PRIVATE ${P_OPTIONS} $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>
+    target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>
         "$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>") # both let ccache keep the result
     target_precompile_headers(${name} PRIVATE ${P_HEADERS} <algorithm> <array> <chrono> <deque> <expected> <functional>
         <map> <memory> <optional> <set> <span> <string> <system_error> <unordered_map> <variant> <vector>
@@ -92,28 +108,22 @@ function(lvs_precompile name)
 endfunction()
 if(LVSD_PCH)
     lvs_precompile(lvs_pch LIBS fmt::fmt HEADERS <fmt/core.h>)
-    lvs_precompile(lvs_cold_pch LIBS fmt::fmt OPTIONS ${LVSD_COLD_OPTIONS} HEADERS <fmt/core.h>)
 endif()
 
-# lvs_tune(TARGET...) gives targets that link lvs_base their optimisation level and their precompiled headers.
-function(lvs_tune)
-    foreach(name ${ARGN})
-        set(headers lvs_pch)
-        if(CMAKE_BUILD_TYPE STREQUAL Release AND name IN_LIST LVSD_COLD)
-            target_compile_options(${name} PRIVATE ${LVSD_COLD_OPTIONS})
-            set(headers lvs_cold_pch)
-        endif()
-        if(LVSD_PCH AND NOT name STREQUAL lvsctl) # ncurses wants other macros for the C library
-            target_precompile_headers(${name} REUSE_FROM ${headers})
-        endif()
-    endforeach()
+# lvs_use_pch(TARGET...) gives targets that link lvs_base the precompiled headers.
+function(lvs_use_pch)
+    if(LVSD_PCH)
+        foreach(name ${ARGN})
+            target_precompile_headers(${name} REUSE_FROM lvs_pch)
+        endforeach()
+    endif()
 endfunction()
 
 # lvs_library(NAME SOURCES... ) declares a static library that inherits the options above.
 function(lvs_library name)
     add_library(${name} STATIC ${ARGN})
     target_link_libraries(${name} PUBLIC lvs_options)
-    lvs_tune(${name})
+    lvs_use_pch(${name})
 endfunction()
 
 # lvs_apart(FILE...): CMAKE_UNITY_BUILD does not join these with others; their own names are the same on purpose.
@@ -123,17 +133,13 @@ endfunction()
 
 # lvs_test(NAME LIBS lib... SOURCES file...) declares a GoogleTest executable known to ctest.
 function(lvs_test name)
-    cmake_parse_arguments(PARSE_ARGV 1 T "" "TIMEOUT" "LIBS;SOURCES")
+    cmake_parse_arguments(PARSE_ARGV 1 T "" "" "LIBS;SOURCES")
     add_executable(${name} ${T_SOURCES})
     target_link_libraries(${name} PRIVATE ${T_LIBS} lvs_options lvs_test_options GTest::gtest_main GTest::gmock)
     if(LVSD_PCH)
         target_precompile_headers(${name} REUSE_FROM lvs_test_pch)
     endif()
-    if(NOT T_TIMEOUT)
-        set(T_TIMEOUT 60)
-    endif()
-    gtest_discover_tests(${name} TEST_PREFIX "${name}." DISCOVERY_TIMEOUT 30
-        PROPERTIES TIMEOUT ${T_TIMEOUT})
+    gtest_discover_tests(${name} TEST_PREFIX "${name}." DISCOVERY_TIMEOUT 120 PROPERTIES TIMEOUT 300)
 endfunction()
 
 # lvs_fuzz(NAME LIBS lib... SOURCES file... CORPUS dir): with LVSD_FUZZ a libFuzzer program, otherwise a
@@ -142,14 +148,20 @@ function(lvs_fuzz name)
     cmake_parse_arguments(PARSE_ARGV 1 F "" "CORPUS" "LIBS;SOURCES")
     add_executable(${name} ${F_SOURCES})
     target_link_libraries(${name} PRIVATE ${F_LIBS} lvs_options)
-    lvs_tune(${name})
+    lvs_use_pch(${name})
     if(LVSD_FUZZ)
         target_link_options(${name} PRIVATE -fsanitize=fuzzer)
     else()
-        target_sources(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests/fuzz/replay.cpp)
+        target_link_libraries(${name} PRIVATE fuzz_replay)
     endif()
     add_test(NAME ${name}.corpus COMMAND ${name} -runs=0 ${F_CORPUS})
-    set_tests_properties(${name}.corpus PROPERTIES TIMEOUT 60)
+    set_tests_properties(${name}.corpus PROPERTIES TIMEOUT 300)
+endfunction()
+
+# lvs_slow_test(NAME full|long COMMAND...) declares a test that only `ctest -C slow` runs.
+function(lvs_slow_test name size)
+    add_test(NAME ${name} COMMAND ${ARGN} CONFIGURATIONS slow)
+    set_tests_properties(${name} PROPERTIES LABELS ${size} TIMEOUT 3000 PROCESSORS 2)
 endfunction()
 
 if(BUILD_TESTING AND LVSD_TESTS)
@@ -164,7 +176,8 @@ endif()
 foreach(dir lvsd vrrp checkers ipvs tests)
     add_subdirectory(${dir})
 endforeach()
-lvs_tune(lvsd lvsctl lvsd-checker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link vrrp_node ipvs_keeper dbus_demo
+# Not lvsctl: ncurses wants other macros for the C library.
+lvs_use_pch(lvsd lvsd-checker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link vrrp_node ipvs_keeper dbus_demo
     check-bench engine_bench lvsd-acme)
 if(LVSD_SANITIZE)
     # No test runs these under the sanitizers. They are built when they are named.

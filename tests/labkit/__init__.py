@@ -8,7 +8,8 @@ It needs only Python's standard library, except for terminal.py and the client o
         say.py, paths.py      how the lab speaks, and where things are
         child.py              programs it runs
         locking.py, priority.py   one lab at a time, and whose work waits
-        packages.py           what it installs
+        host.py, preflight.py what it may use here, and what it says before it begins
+        packages.py, layer.py what it installs, and what it only unpacks
         build.py, progress.py compiles the tree, and how long that will take
         repository.py         `tests/lab packages`
     Machines and roots
@@ -32,6 +33,7 @@ It needs only Python's standard library, except for terminal.py and the client o
         terminal.py           what a person sees of a program; it needs pyte
     Tests and measurements
         runner/               `tests/lab test`
+        guides/               carries out the guides of etc/doc
         fixtures.py           what tests have at hand
         loading.py            Python files outside of packages
         bench/                `tests/lab bench`, and the page of its results

@@ -9,8 +9,8 @@ import time
 from collections import deque
 from pathlib import Path
 
-from . import packages
-from .child import GIVES_WAY, reading
+from . import host, packages, paths
+from .child import reading
 from .locking import one_at_a_time
 from .paths import BUILD, ROOT, bin_dir
 from .progress import Estimate, cost, in_words, steps
@@ -21,58 +21,60 @@ WHAT_RUNS = ("lvsd-all", "lab-load")
 # With these variables, copies of the tree share objects in ccache. Unity sources and precompiled headers contain the
 # tree's path, so what is built from them is not shared.
 SHARED_CACHE = {"CCACHE_BASEDIR": str(ROOT), "CCACHE_NOHASHDIR": "1"}
+# The packages that a preset needs beside the group "build".
+COMPILERS = {"dev": ("clang",), "asan": ("clang", "sanitized"), "coverage": ("clang", "sanitized", "coverage")}
 
 
-def has_sources() -> bool:
-    return (ROOT / "CMakeLists.txt").exists()
+def use(preset: str) -> None:
+    """From now on this lab, its tests and its machines run the programs of that preset."""
+    os.environ["LVSD_PRESET"] = preset
+
+
+def groups(*presets: str) -> list[str]:
+    """The groups of packages that these builds need."""
+    return ["build", *(group for preset in presets for group in COMPILERS.get(preset, ()))]
+
+
+def is_built(preset: str) -> bool:
+    return any((BUILD / preset / "bin").glob("lvsd*"))
 
 
 def ensure_runnable() -> None:
     """The programs that `lab run` puts in PATH. Builds only when there is nothing: starting must stay fast."""
-    if has_sources() and not (bin_dir() / "lvsd").exists():
-        build("release", *WHAT_RUNS)
+    if not (bin_dir() / "lvsd").exists():
+        build(paths.preset(), *WHAT_RUNS)
 
 
-def build(preset: str, *targets: str, beside: bool = False) -> None:
-    """Brings the targets (none: everything) of build/PRESET up to date; `beside` other work, which comes first."""
-    packages.ensure("build")
+def build(preset: str, *targets: str) -> None:
+    """Brings the targets (none: everything) of build/PRESET up to date."""
+    packages.ensure(*groups(preset))
     # Two that begin in a new tree would configure it both at once.
     with one_at_a_time(BUILD / f"{preset}.lock", f"building build/{preset}"):
-        _build(preset, targets, beside)
+        _build(preset, targets)
 
 
-def _build(preset: str, targets: tuple, beside: bool) -> None:
+def _build(preset: str, targets: tuple) -> None:
     environment = dict(os.environ | SHARED_CACHE, NINJA_STATUS="[%f/%t] ",
                        GLIBC_TUNABLES="glibc.malloc.hugetlb=1")  # transparent huge pages make clang faster
     if not (BUILD / preset / "build.ninja").exists():
         say(f"configuring build/{preset}")
         _run(["cmake", "--preset", preset, "-S", str(ROOT)], environment, preset)
-    targets = tuple(target for target in targets if _knows(preset, target, environment))
     say(f"building build/{preset}" + (f": {' '.join(targets)}" if targets else ""))
-    ninja = ["ninja", "-C", str(BUILD / preset), "-j", str(os.cpu_count())]
-    _run([*ninja, "build.ninja"], environment, preset, beside)  # configures again, if need be: then the steps are known
+    ninja = ["ninja", "-C", str(BUILD / preset), "-j", str(host.compilers())]
+    _run([*ninja, "build.ninja"], environment, preset)  # configures again, if need be: then the steps are known
     estimate = _estimate([*ninja, "-n", *targets], environment, BUILD / preset)
-    _run([*ninja, *targets], environment, preset, beside, estimate)
+    _run([*ninja, *targets], environment, preset, estimate)
 
 
 def _estimate(dry_run: list[str], environment, folder: Path) -> Estimate:
     listing = subprocess.run(dry_run, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    return Estimate({step: cost(step, ROOT, folder) for step in steps(listing.stdout)}, os.cpu_count() or 1)
+    return Estimate({step: cost(step, ROOT, folder) for step in steps(listing.stdout)}, host.compilers())
 
 
-def _knows(preset: str, target: str, environment) -> bool:
-    """Whether the tree has the target; a part that is not there yet is simply not built."""
-    asked = subprocess.run(["ninja", "-C", str(BUILD / preset), "-t", "query", target], env=environment,
-                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    if asked.returncode != 0:
-        say(f"this tree has no target '{target}' yet")
-    return asked.returncode == 0
-
-
-def _run(command: list[str], environment, preset: str, beside: bool = False, estimate: Estimate | None = None) -> None:
-    progress = _Progress(estimate or Estimate({}, 1), one_line=not beside and sys.stderr.isatty())
+def _run(command: list[str], environment, preset: str, estimate: Estimate | None = None) -> None:
+    progress = _Progress(estimate or Estimate({}, 1), one_line=sys.stderr.isatty())
     last = deque(maxlen=60)
-    with reading([*GIVES_WAY, *command] if beside else command, env=environment, cwd=ROOT) as running:
+    with reading(command, env=environment, cwd=ROOT) as running:
         for line in running.stdout:
             last.append(line)
             progress.show(line)
@@ -83,7 +85,7 @@ def _run(command: list[str], environment, preset: str, beside: bool = False, est
 
 
 class _Progress:
-    """At a terminal one line that changes, unless others write there; elsewhere a line for every tenth part."""
+    """At a terminal one line that changes; elsewhere a line for every tenth part."""
 
     def __init__(self, estimate: Estimate, one_line: bool):
         self.estimate = estimate

@@ -4,18 +4,20 @@
 import argparse
 import os
 import signal
+import subprocess
 import sys
 from pathlib import Path
 
-from . import bench, build, demo, packages, releases, repository, workshop
+from . import bench, build, demo, host, packages, releases, repository, workshop
 from .machine import arm64, modules, vm
-from .machine.kernels import NAMES
+from .machine.kernels import NAMES, RELEASED
 from .paths import BUILD, CACHE, TESTS
-from .runner import testing
+from .runner import coverage, testing
+from .runner.plan import Selection
 from .say import LAB_FAILED, LabError, say
 
 EPILOG = f"""\
-Everything needed is installed from Debian's packages on first use; kernels are unpacked into {CACHE}
+Compilers and libraries are installed from Debian's packages on first use; kernels and servers are unpacked into {CACHE}
 ($LVSD_CACHE changes that). `tests/lab COMMAND --help` explains a command. Exit statuses of the lab itself:
 124 timed out, 125 the lab could not do it (the reason is on stderr).
 """
@@ -33,6 +35,9 @@ def main(arguments: list[str]) -> int:
     except LabError as error:
         say(str(error))
         return error.status
+    except (OSError, subprocess.SubprocessError) as error:
+        say(f"cannot go on: {error}")
+        return LAB_FAILED
     except KeyboardInterrupt:
         say("interrupted")
         return 130
@@ -50,6 +55,7 @@ def _parser() -> argparse.ArgumentParser:
     commands = parser.add_subparsers(metavar="COMMAND", required=True)
     _add_demo(commands)
     _add_test(commands)
+    _add_coverage(commands)
     _add_run(commands)
     _add_shell(commands)
     _add_bench(commands)
@@ -65,6 +71,8 @@ def _add_machine_options(parser, timeout: float | None) -> None:
     parser.add_argument("--cpus", type=_count, default=2, metavar="N", help="default 2")
     parser.add_argument("--memory", type=_count, default=1024, metavar="MIB", help="default 1024")
     parser.add_argument("--icount", action="store_true", help="deterministic counting of instructions; one CPU")
+    parser.add_argument("--jiffies", action="store_true", help="the clock counts timer ticks of 4 ms, so it stops while the "
+                        "machine is paused")
     parser.add_argument("--cards", action="store_true", help="three virtio-net cards: eth0 is wired to eth1, eth2 to nothing")
     parser.add_argument("--cable", nargs=2, type=Path, metavar=("HERE", "THERE"), help="a virtio-net card that is wired to "
                         "another machine; both are paths of Unix sockets, and that machine gets them the other way round")
@@ -100,23 +108,24 @@ def _add_shell(commands) -> None:
 
 def _add_demo(commands) -> None:
     parser = commands.add_parser(
-        "demo", help="watch a cluster lose servers and a director, beside keepalived with HAProxy",
+        "demo", help="watch a cluster lose servers and a director",
         description="Builds what is missing, and boots two directors, three servers and a client in one virtual machine. "
-        "It shows live what short requests, downloads and database sessions notice while servers and the master are lost, "
-        "and while lvsd is reloaded, upgraded and killed. Then it does the same to keepalived with HAProxy, or with dr and "
-        "nat to keepalived alone. Exits 0 only if lvsd has kept its promises.")
+        "It shows live what short requests, downloads and database sessions notice while the master and servers are lost, "
+        "and while lvsd is reloaded, upgraded and killed. Exits 0 only if lvsd has kept its promises.")
     end = parser.add_mutually_exclusive_group()
-    end.add_argument("--keep", action="store_true", help="leave a shell in the running cluster, and compare with nothing")
-    end.add_argument("--picture", type=Path, metavar="FILE", help="also write the summary as SVG")
+    end.add_argument("--keep", action="store_true", help="leave a shell in the running cluster")
+    end.add_argument("--compare", action="store_true",
+                     help="use the optimised build, and then do the same to keepalived with HAProxy (with dr and nat: to keepalived alone)")
+    parser.add_argument("--picture", type=Path, metavar="FILE", help="also write the summary as SVG")
     parser.add_argument("--kernel", choices=NAMES, default="6.1", help="default 6.1")
     parser.add_argument("--ipvs", choices=("bundled", "stock"), default="bundled",
                         help="lvsd's IPVS module (the default), or the kernel's")
     parser.add_argument("--forward", choices=("fullnat", "dr", "nat"),
                         help="how packets reach the servers; default fullnat, and dr with the kernel's module")
     parser.add_argument("--icount", action="store_true",
-                        help="the machine's clock counts instructions: it bears 500 requests a second, but runs slower than real time")
+                        help="the machine's clock counts instructions, so the times do not depend on the load of this computer")
     parser.set_defaults(function=lambda options: demo.run(options.kernel, options.ipvs, options.forward, options.icount,
-                                                          options.keep, options.picture))
+                                                          options.keep, options.compare, options.picture))
 
 
 def _add_test(commands) -> None:
@@ -126,14 +135,26 @@ def _add_test(commands) -> None:
         "`, N skipped`). Exits 0 only if none failed. Logs stay in build/test-logs.")
     sizes = parser.add_mutually_exclusive_group()
     for name, text in (("quick", "only what takes seconds and needs no virtual machine"),
+                       ("short", "the tests of the plain command; without it, a PATTERN finds slower tests too"),
+                       ("sanitize", "the unit tests, simulators and fuzz corpora under ASan and UBSan"),
                        ("full", "only the slower tests, which the plain command leaves out; 30 to 67 minutes"),
                        ("long", "every test, for before a release; hours")):
-        sizes.add_argument(f"--{name}", dest="run", action="store_const", const=name, default="short", help=text)
+        sizes.add_argument(f"--{name}", dest="run", action="store_const", const=name, help=text)
+    parser.add_argument("--kernel", choices=RELEASED, help="only the tests in machines, on this kernel in place of 6.1")
     parser.add_argument("--on", choices=releases.SUITES, default=releases.here(), help="build and test in a root of this "
                         "Debian release; the programs and the logs go to build/RELEASE")
     parser.add_argument("pattern", nargs="?", default="", metavar="PATTERN",
                         help="only tests with this regular expression in their id, such as netns/ or vrrp")
     parser.set_defaults(function=_test)
+
+
+def _add_coverage(commands) -> None:
+    parser = commands.add_parser(
+        "coverage", help="measure which lines the tests run",
+        description="Runs the unit tests and the tests in namespaces with counters. Prints the share of lines that ran for "
+        "each folder, and writes pages with every line to build/coverage/html.")
+    parser.add_argument("pattern", nargs="?", default="", metavar="PATTERN", help="as for `tests/lab test`")
+    parser.set_defaults(function=lambda options: coverage.run(options.pattern))
 
 
 def _add_bench(commands) -> None:
@@ -158,12 +179,12 @@ def _add_packages(commands) -> None:
 
 def machine_options(options, terminal: bool = False) -> vm.Options:
     return vm.Options(kernel=options.kernel, ipvs=options.ipvs, cpus=options.cpus, memory=options.memory,
-                      icount=options.icount, timeout=options.timeout or 10 * 365 * 86400, systemd=options.systemd,
+                      icount=options.icount, jiffies=options.jiffies, timeout=options.timeout or 10 * 365 * 86400, systemd=options.systemd,
                       cards=options.cards, cable=options.cable, shared=options.rw, root=options.root, terminal=terminal, verbose=options.verbose)
 
 
 def _prepare_machine(options) -> None:
-    _check_cache()
+    host.check(disk=host.GIB)
     packages.ensure("vm", "cluster")
     if options.kernel != arm64.NAME:
         build.ensure_runnable()
@@ -171,8 +192,10 @@ def _prepare_machine(options) -> None:
 
 def _test(options) -> int:
     if options.on == releases.here():
-        return testing.run(options.run, options.pattern)
-    flags = [] if options.run == "short" else [f"--{options.run}"]
+        run = "long" if options.pattern.startswith("vm-debug") else options.run or "short"
+        return testing.run(Selection(run, options.pattern, options.kernel, is_strict=bool(options.run)))
+    flags = [f"--{options.run}"] if options.run else []
+    flags += ["--kernel", options.kernel] if options.kernel else []
     command = workshop.in_tree(options.on, (), TESTS / "lab", "test", *flags, "--", options.pattern)
     os.execvp(command[0], command)
 
@@ -188,14 +211,6 @@ def _shell(options) -> int:
     _prepare_machine(options)
     command = options.command or [os.environ.get("SHELL", "/bin/bash"), "-i"]
     return vm.run(machine_options(options, terminal=True), command)
-
-
-def _check_cache() -> None:
-    """Before minutes of building, rather than after."""
-    try:
-        CACHE.mkdir(parents=True, exist_ok=True)
-    except OSError as error:
-        raise LabError(f"cannot make the cache {CACHE}: {error.strerror}; name another folder in LVSD_CACHE") from None
 
 
 def _count(text: str) -> int:

@@ -1,67 +1,75 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The Debian packages the lab uses, and their installation.
 
-Nothing is asked of apt while nothing is missing. Services that come with a package are kept from starting during
-the installation and are not enabled after it: the lab wants nginx's program, not a web server on this machine.
+The demo and the tests install only compilers, libraries and tools; layer.py unpacks their servers. Benchmarks install their
+peers. Such a service is kept from starting during the installation, and is not enabled after it.
+Nothing is asked of apt while nothing is missing.
 """
 
+import functools
 import os
+import re
+import shutil
 import subprocess
-import tempfile
 from contextlib import contextmanager
+from dataclasses import dataclass
 from pathlib import Path
 
 from . import releases
 from .child import reading
-from .paths import CACHE
-from .say import LabError, say
+from .say import LabError, say, tail
 
 # The packages for each purpose.
 GROUPS = {
     "build": (  # lvsd, lvsctl and the lab's tools
-        "g++", "cmake", "ninja-build", "ccache", "pkg-config", "libnl-3-dev", "libnl-route-3-dev",
+        "g++", "cmake", "make", "python3", "ninja-build", "ccache", "pkg-config", "libnl-3-dev", "libnl-route-3-dev",
         "libnl-genl-3-dev", "libboost1.81-dev", "libboost-json1.81-dev", "libtomlplusplus-dev", "libsystemd-dev",
         "libssl-dev", "libfmt-dev", "libcli11-dev", "libgtest-dev", "libgmock-dev", "libcap-dev", "libseccomp-dev",
         "libnghttp2-dev", "libpcre2-dev", "libncurses-dev", "libc-ares-dev",
     ),
-    "sanitized": ("clang-19", "libclang-rt-19-dev", "lld-19"),
+    "clang": ("clang-19", "lld-19"),
+    "sanitized": ("libclang-rt-19-dev",),
+    "coverage": ("llvm-19",),
     "vm": ("g++", "kmod", "zstd"),
-    "cluster": ("iproute2", "iputils-ping", "procps"),
-    "module": ("make", "gcc", "kmod", "xz-utils", "libelf-dev"),
+    "cluster": ("iproute2", "iputils-ping", "procps", "netbase"),
+    "module": ("make", "gcc", "gcc-12", "kmod", "xz-utils", "libelf-dev"),
     "debug-kernel": ("make", "gcc-12", "bison", "flex", "bc", "libelf-dev", "libssl-dev", "kmod", "xz-utils", "perl"),
     "sparse": ("sparse",),
-    "demo": ("ipvsadm", "keepalived", "haproxy", "redis-server"),
+    "ipvs": ("ipvsadm", "nftables"),
+    "systemd": ("systemd", "dbus"),
+    "demo": ("redis-server",),
+    "demo-peers": ("keepalived", "haproxy"),
     "root": ("mmdebstrap",),
     "package": ("file", "dpkg-dev", "fakeroot", "apt-utils"),
     "check-package": ("lintian", "mandoc"),
     "compare": ("keepalived", "apache2-utils", "nghttp2-server", "python3-cryptography"),
-    "peers": ("haproxy", "nginx-light"),  # bench/layer7.py needs them in each release
-    "browser": ("chromium", "cockpit-bridge", "cockpit-ws", "python3-websocket"),
-    "clients": ("chromium", "firefox-esr", "default-jre-headless", "prometheus", "curl"),  # TLS clients, for vm/module/test_late_binding_clients.py
+    "peers": ("haproxy", "nginx-light", "libnginx-mod-stream", "libnghttp2-14"),  # bench/layer7.py needs them in each release
+    "browser": ("chromium", "cockpit-bridge", "cockpit-ws"),
+    "clients": ("chromium", "firefox-esr", "default-jre-headless"),  # TLS clients, for vm/module/test_late_binding_clients.py
     "ansible": ("ansible-core", "openssh-client"),  # release/test_ansible.py
     "arm64": ("g++-aarch64-linux-gnu", "qemu-user", "python3"),  # machine/arm64.py
     "xdp": ("clang", "libbpf-dev"),
+    "pytest": (  # the modules that the tests import, and the tools of the tests that run outside the layer
+        "python3-pytest", "python3-pytest-xdist", "python3-pytest-timeout", "python3-jsonschema", "python3-pyte", "python3-h2",
+        "python3-websocket", "clang-format-14", "git", "curl", "openssl", "ca-certificates", "iptables", "nftables",
+    ),
     "test": (
-        "python3-pytest", "cpio", "ipvsadm", "keepalived", "nginx-light", "curl", "tcpdump", "dbus", "iputils-arping",
-        "nftables", "iptables", "frr", "bird2", "unbound", "haproxy", "python3-aiosmtpd", "python3-grpcio",
-        "clang-format-14", "openssl", "systemd", "prometheus", "mandoc", "zsh", "fish", "python3-jsonschema",
-        "pre-commit", "git", "libglib2.0-bin", "python3-dbus", "polkitd", "vsftpd", "lftp", "tnftp", "sip-tester", "conntrack",
-        "libhiredis0.14", "libmemcachedutil2", "libpcre2-posix3", "python3-pyte", "nghttp2-client",
-        "exabgp", "wrk", "python3-websockets", "certbot", "pebble", "uacme", "psmisc", "python3-h2", "gunicorn",
-        "apache2-bin", "nodejs", "bind9-dnsutils",
+        "cpio", "ipvsadm", "keepalived", "nginx-light", "tcpdump", "dbus", "iputils-arping", "frr", "bird2", "unbound",
+        "haproxy", "python3-aiosmtpd", "python3-grpcio", "systemd", "prometheus", "mandoc", "zsh", "fish", "pre-commit",
+        "libglib2.0-bin", "python3-dbus", "polkitd", "conntrack", "nghttp2-client", "exabgp", "wrk", "python3-websockets",
+        "certbot", "pebble", "psmisc", "apache2-bin", "nodejs",
     ),
-    "servers": (  # netns/checks/test_check_servers.py checks these
+    "servers": (  # only for the full and the long tests
         "openssh-server", "mariadb-server", "postgresql", "redis-server", "memcached", "slapd", "mosquitto", "dovecot-imapd",
-        "dovecot-pop3d", "vsftpd", "postfix", "galera-4",
+        "dovecot-pop3d", "vsftpd", "galera-4", "lftp", "tnftp", "sip-tester", "uacme", "gunicorn", "bind9-dnsutils",
     ),
+    "proftpd": ("proftpd-core",),  # it conflicts with vsftpd
+    "postfix": ("postfix",),  # it is installed, because it does not start without the files that its maintainer scripts make
 }
-
-# Packages of "test" that Debian does not install beside others of them. They are unpacked in the cache.
-UNPACKED = ("proftpd-core",)
 
 # Packages of GROUPS that have another name after Debian 12, or are not there.
 OTHER_NAMES = {
-    "trixie": {"libhiredis0.14": "libhiredis1.1.0", "libmemcachedutil2": "libmemcachedutil2t64", "libboost1.81-dev": "libboost-dev", "libboost-json1.81-dev": "libboost-json-dev", "clang-format-14": None},
+    "trixie": {"libboost1.81-dev": "libboost-dev", "libboost-json1.81-dev": "libboost-json-dev", "clang-format-14": None},
 }
 
 # Packages that bring a service, and the services.
@@ -95,47 +103,59 @@ def missing(names, root: Path = Path("/")) -> list[str]:
     return [name for name in asked if name not in installed]
 
 
+@dataclass
+class Plan:
+    """The packages that apt would add, and those that it would upgrade for them."""
+
+    new: list[str]
+    upgraded: list[str]
+
+    @classmethod
+    def of(cls, simulation: str) -> "Plan":
+        """From the output of `apt-get --simulate`, which has the installed version in brackets."""
+        return cls(re.findall(r"(?m)^Inst (\S+) \(", simulation), re.findall(r"(?m)^Inst (\S+) \[", simulation))
+
+
+def plan(wanted: list[str]) -> Plan:
+    update()
+    return Plan.of(_apt_get("--simulate", "--no-install-recommends", "install", *wanted))
+
+
+def download(wanted: list[str], where: Path) -> list[Path]:
+    _apt_get("-o", "APT::Sandbox::User=root", "download", *wanted, cwd=where)
+    return sorted(where.glob("*.deb"))
+
+
 def ensure(*groups: str) -> None:
-    """Installs what the groups need and this machine lacks."""
-    if "test" in groups:
-        for package in UNPACKED:
-            _unpack(package)
+    """Installs what the groups need and this machine lacks. It removes nothing, and names each upgrade first."""
     wanted = missing(names(groups, releases.here()))
     if not wanted:
         return
     _refuse_rivals(wanted)
-    say(f"installing {len(wanted)} Debian packages: {' '.join(wanted)}")
+    say(f"installing these Debian packages and what they need: {' '.join(wanted)}")
+    if upgraded := plan(wanted).upgraded:
+        say(f"apt must upgrade these for them: {' '.join(upgraded)}")
     with no_services():
         if _install(wanted) != 0:
-            say("trying again with fresh package lists")
-            update()
-            if _install(wanted) != 0:
-                raise LabError("apt-get could not install these packages; its words are above")
+            raise LabError("apt-get could not install these packages; its words are above")
     _disable_services(wanted)
 
 
-def unpacked(package: str) -> Path:
-    """The root of the package's files."""
-    return CACHE / "unpacked" / releases.here() / package
-
-
-def _unpack(package: str) -> None:
-    place = unpacked(package)
-    if place.exists():
-        return
-    place.parent.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=place.parent) as work:
-        archive = releases.download(releases.here(), [package], Path(work))[0]
-        subprocess.run(["dpkg", "-x", archive, Path(work, "root")], check=True)
-        if not place.exists():
-            Path(work, "root").rename(place)
-
-
+@functools.cache
 def update() -> None:
-    say("apt-get update")
-    done = subprocess.run(["apt-get", "-q", "-q", "update"], stdin=subprocess.DEVNULL, stdout=2)
-    if done.returncode != 0:
-        raise LabError("apt-get update failed; check this machine's network and /etc/apt/sources.list")
+    """Old lists name packages that the mirror no longer has. A source that fails may be one that the lab does not need."""
+    try:
+        _apt_get("update")
+    except LabError as error:
+        say(str(error))
+
+
+def _apt_get(*arguments: str, cwd: Path | None = None) -> str:
+    with reading(["apt-get", "-q", *arguments], cwd=cwd, env=dict(os.environ, LC_ALL="C")) as apt:
+        said = apt.stdout.read()
+    if apt.returncode != 0:
+        raise LabError(f"apt-get failed; check this machine's network and apt's sources:\n{tail(said, 10)}")
+    return said
 
 
 def _refuse_rivals(wanted) -> None:
@@ -146,15 +166,19 @@ def _refuse_rivals(wanted) -> None:
 
 
 def _install(names) -> int:
-    environment = dict(os.environ, DEBIAN_FRONTEND="noninteractive")
+    environment = dict(os.environ, DEBIAN_FRONTEND="noninteractive", LC_ALL="C")
     command = ["apt-get", "-q", "-y", "-o", "DPkg::Lock::Timeout=300", "-o", "Dpkg::Use-Pty=0", "-o", "Dpkg::Progress-Fancy=0",
-               "--no-install-recommends", "install", *names]
-    kept = []
+               "--no-install-recommends", "--no-remove", "install", *names]
+    kept, unpacked = [], 0
     with reading(command, env=environment) as apt:
         for line in apt.stdout:
             kept.append(line)
-            if line.startswith(("Need to get", "Fetched", "After this", "Setting up", "E:")):
+            if line.startswith(("Need to get", "Fetched", "After this", "E:")):
                 say("  " + line.rstrip())
+            if line.startswith("Unpacking"):
+                unpacked += 1
+                if unpacked % 40 == 0:
+                    say(f"  {unpacked} packages are unpacked")
     if apt.returncode != 0:
         say("the end of apt-get's output:\n" + "".join("    " + line for line in kept[-15:]).rstrip())
     return apt.returncode
@@ -178,7 +202,7 @@ def no_services(root: Path = Path("/")):
 
 
 def _disable_services(installed) -> None:
-    for package in installed:
+    for package in installed if shutil.which("systemctl") else ():
         for service in SERVICES.get(package, ()):
             subprocess.run(["systemctl", "--no-reload", "disable", service], stdin=subprocess.DEVNULL,
                            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)

@@ -10,8 +10,14 @@ BUILD = ROOT / "build"
 LOGS = BUILD / "test-logs"
 
 # Kernels, initial RAM disks and compiled Python: everything that outlives one run and is not a build of this tree.
-CACHE = Path(os.environ.get("LVSD_CACHE", "/var/cache/lvsd-lab"))
+CACHE = Path(os.environ.get("LVSD_CACHE", "/var/cache/lvsd-lab")).resolve()
 
 
-def bin_dir(preset: str = "release") -> Path:
-    return BUILD / preset / "bin"
+def preset() -> str:
+    """The preset of CMake whose programs the lab runs: $LVSD_PRESET, or else the one with the newer lvsd."""
+    built = {name: lvsd.stat().st_mtime for name in ("dev", "release") if (lvsd := BUILD / name / "bin/lvsd").exists()}
+    return os.environ.get("LVSD_PRESET") or max(built, key=built.get, default="dev")
+
+
+def bin_dir() -> Path:
+    return BUILD / preset() / "bin"

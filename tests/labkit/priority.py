@@ -36,18 +36,6 @@ def raise_session_of(owner: int) -> None:
                     os.sched_setscheduler(pid, os.SCHED_OTHER, os.sched_param(0))
 
 
-def end_giving_way() -> None:
-    """Gives the nicer processes below this one the priority of this one."""
-    own = os.getpriority(os.PRIO_PROCESS, 0)
-    parents = [os.getpid()]
-    for parent in parents:
-        with suppress(OSError):
-            for children in Path(f"/proc/{parent}/task").glob("*/children"):
-                parents += map(int, children.read_text().split())
-            if os.getpriority(os.PRIO_PROCESS, parent) > own and os.sched_getscheduler(parent) != os.SCHED_IDLE:
-                os.setpriority(os.PRIO_PROCESS, parent, own)
-
-
 @contextmanager
 def kept():
     """Afterwards this process has the priority that it has now, whatever others gave it meanwhile."""

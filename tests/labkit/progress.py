@@ -6,8 +6,8 @@ import math
 import re
 from pathlib import Path
 
-# Processor seconds, roughly, for C++ with -O2: an object, each kilobyte of its source, any other step.
-PER_OBJECT, PER_KILOBYTE, PER_STEP = 4.0, 0.15, 0.2
+# Processor seconds, roughly, in the preset dev: an object, each kilobyte of its source, any other step.
+PER_OBJECT, PER_KILOBYTE, PER_STEP = 1.0, 0.07, 0.1
 # After so many of them the measured speed counts as much as the expected one.
 TRUST = 30.0
 

@@ -6,6 +6,7 @@
 The functions that ask apt also take a release with another architecture, as in "bookworm-arm64".
 """
 
+import functools
 import os
 import platform
 import re
@@ -28,22 +29,28 @@ def here() -> str:
     return platform.freedesktop_os_release().get("VERSION_CODENAME", "")
 
 
-def mirror(security: bool = False) -> str:
+@functools.cache
+def _mirrors() -> dict[str, str]:
+    """The address of each suite in this machine's sources. Debian's own mirrors win over other repositories."""
+    asked = ["apt-get", "indextargets", "--format", "$(CODENAME) $(REPO_URI) $(ORIGIN)", "Created-By: Packages", "Component: main"]
+    if not (shown := subprocess.check_output(asked, text=True)):  # the image of a container has no lists
+        subprocess.run(["apt-get", "-q", "-q", "update"], stdin=subprocess.DEVNULL, stdout=2)
+        shown = subprocess.check_output(asked, text=True)
+    found = sorted(re.findall(r"(?m)^(\S+) (?!cdrom:)(\S+) (.*)", shown), key=lambda source: source[2] == "Debian")
+    return {suite: address for suite, address, _ in found}
+
+
+def mirror() -> str:
     """Where this machine gets Debian's packages from."""
-    asked = ["apt-get", "indextargets", "--format", "$(REPO_URI) $(CODENAME)", "Created-By: Packages", "Component: main"]
-    shown = subprocess.run(asked, stdout=subprocess.PIPE, text=True).stdout
-    wanted = here() + ("-security" if security else "")
-    for line in shown.splitlines():
-        uri, codename = line.split()
-        if codename == wanted and uri.startswith(("http:", "https:", "file:")):
-            return uri
-    raise LabError(f"apt's sources on this machine do not name a mirror that has {wanted}; the lab needs one")
+    if here() not in _mirrors():
+        raise LabError(f"apt's sources on this machine do not name a mirror that has {here()}; the lab needs one")
+    return _mirrors()[here()]
 
 
 def sources(release: str) -> str:
-    """The text of a sources.list."""
-    return "".join(f"deb [signed-by={KEYRING}] {mirror(suite.endswith('-security'))} {suite} main\n"
-                   for suite in SUITES[release])
+    """The text of a sources.list. It has the security updates if this machine has them."""
+    addresses = {suite: _mirrors().get(f"{here()}-security") if suite.endswith("-security") else mirror() for suite in SUITES[release]}
+    return "".join(f"deb [signed-by={KEYRING}] {address} {suite} main\n" for suite, address in addresses.items() if address)
 
 
 def asked(release: str, pattern: str) -> list[str]:
@@ -96,7 +103,8 @@ def _run(place: Path, program: str, *arguments: str, cwd: Path | None = None) ->
     settings = {"APT::Sandbox::User": "root", "Dir::Etc::SourceList": place / "sources.list",
                 "Dir::Etc::SourceParts": "/dev/null", "Dir::Etc::Preferences": "/dev/null",
                 "Dir::Etc::PreferencesParts": "/dev/null", "Dir::State::Lists": place / "lists",
-                "Dir::State::Status": "/dev/null", "Dir::Cache": place / "cache"}
+                "Dir::State::Status": "/dev/null", "Dir::Cache": place / "cache",
+                "Dir::Cache::pkgcache": "pkgcache.bin", "Acquire::Languages": "none"}
     if architecture := place.name.partition("-")[2]:
         settings |= {"APT::Architecture": architecture, "APT::Architectures": architecture}
     words = [word for name, value in settings.items() for word in ("-o", f"{name}={value}")]

@@ -11,7 +11,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from . import packages, workshop
+from . import host, packages, workshop
 from .build import SHARED_CACHE
 from .locking import one_at_a_time
 from .say import LabError, say
@@ -34,7 +34,7 @@ def run(folder: Path, releases: list[str]) -> int:
 def _make(release: str) -> list[Path]:
     made = workshop.build_folder(release) / "release/packages"
     shutil.rmtree(made, ignore_errors=True)
-    for words in (("--preset", "release"), ("--build", "--preset", "release", "--target", "package", "-j", os.cpu_count())):
+    for words in (("--preset", "release"), ("--build", "--preset", "release", "--target", "package", "-j", host.compilers())):
         command = workshop.in_tree(release, ("build", "package"), "cmake", *words)
         if subprocess.run(command, env=os.environ | SHARED_CACHE, stdin=subprocess.DEVNULL, stdout=2).returncode != 0:
             raise LabError(f"cmake failed on {release}; its words are above")

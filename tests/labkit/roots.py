@@ -51,7 +51,7 @@ def bootstrap(release: str, included, work: Path) -> None:
     shutil.rmtree(work, ignore_errors=True)
     work.parent.mkdir(parents=True, exist_ok=True)
     # mmdebstrap stores the options of apt and dpkg in the root. dpkg need not sync: the lab can make the root again.
-    command = ["mmdebstrap", "--mode=root", "--variant=minbase", f"--include=apt,{','.join(included)}",
+    command = ["mmdebstrap", "--mode=root", "--variant=minbase", f"--include={','.join(('apt', *included))}",
                "--dpkgopt=force-unsafe-io", *(f"--aptopt={line}" for line in _settings_of_apt()), release, work,
                f"deb [signed-by={releases.KEYRING}] {releases.mirror()} {release} main"]
     said = []

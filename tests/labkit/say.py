@@ -17,7 +17,8 @@ class LabError(Exception):
 
 
 def say(text: str) -> None:
-    sys.stderr.write(f"lab: {text}\n")
+    erase = "\r\x1b[K" if sys.stderr.isatty() else ""  # a build may have its progress in this line
+    sys.stderr.write(f"{erase}lab: {text}\n")
     sys.stderr.flush()
 
 

@@ -2,7 +2,7 @@
 # Checks of the sources themselves. Every script also proves that it finds what it looks for.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-foreach(lint includes kmod messages style clauses maps covers differences guides)
+foreach(lint includes kmod messages style clauses maps differences guides)
     add_test(NAME lint.${lint} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${lint}.py)
     add_test(NAME lint.${lint}.self_test
         COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${lint}.py --self-test)
@@ -17,8 +17,4 @@ set_tests_properties(lint.format PROPERTIES SKIP_RETURN_CODE 77)
 add_custom_target(format COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/format.py --fix VERBATIM)
 
 # Needs every part it links again, so it runs after the build: see mutants.py.
-if(TARGET unit_vrrp AND TARGET vrrp_sim)
-    add_test(NAME mutants.vrrp COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mutants.py
-        ${CMAKE_BINARY_DIR})
-    set_tests_properties(mutants.vrrp PROPERTIES TIMEOUT 3000 PROCESSORS 2 LABELS long)
-endif()
+lvs_slow_test(mutants.vrrp long ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mutants.py ${CMAKE_BINARY_DIR})

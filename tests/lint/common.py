@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Shared by the lint scripts: the files of the repository, and the way problems are reported."""
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -10,11 +11,10 @@ CPP = {".cpp", ".hpp", ".cc", ".hh"}
 
 def files(root: Path) -> list[Path]:
     """Paths relative to root: what git knows or would add; without git, everything but build folders."""
-    listing = subprocess.run(
+    listing = (root / ".git").exists() and shutil.which("git") and subprocess.run(
         ["git", "-c", f"safe.directory={root}", "-C", str(root), "ls-files", "-z", "--cached", "--others",
          "--exclude-standard"], capture_output=True, check=False)
-    inside = (root / ".git").exists() and listing.returncode == 0
-    if inside:
+    if listing and listing.returncode == 0:
         names = [Path(name) for name in listing.stdout.decode().split("\0") if name]
     else:
         names = [path.relative_to(root) for path in root.rglob("*")]

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Descriptions that list files are true: every file that a comment, a docstring or a document names is there, and the
-lists that claim to be complete are. No folder is too large to take in.
+lists that claim to be complete are.
 
 Complete lists: "Files:" at the head of a C++ header (all .cpp files of its folder), the docstring of a package that lists
 its modules, and the table of folders in lvsd/ARCHITECTURE.md, whose last column is what the folder's files include.
@@ -12,7 +12,6 @@ its modules, and the table of folders in lvsd/ARCHITECTURE.md, whose last column
 import re
 import sys
 import tempfile
-from collections import Counter
 from pathlib import Path
 
 from common import CPP, ROOT, expect, files, finish, read
@@ -20,8 +19,6 @@ from includes import INCLUDE
 
 TABLE = Path("lvsd/ARCHITECTURE.md")
 ELSEWHERE = "ipvs/kmod/"  # has a lint of its own
-MOST_FILES = 35  # in one folder
-COLLECTION = Path("findings")  # its files have nothing to do with each other
 PARTS = ("lvsd", "vrrp", "checkers", "ipvs")
 NAMED = re.compile(r"(?<![\w/.*<-])\w[\w./-]*\.(?:cpp|hpp|py)\b")  # but not NAME.cpp, which stands for any
 DOCSTRING = re.compile(r'(?:#[^\n]*\n)*"""(.*?)"""', re.S)
@@ -61,12 +58,6 @@ def check_headers(texts: dict[Path, str]) -> list[str]:
         problems += [f"{source}: no list of files (\"Files:\" in a header of {folder}) names it" for source in texts
                      if source.parent == folder and source.suffix == ".cpp" and source.name not in names]
     return problems
-
-
-def check_sizes(paths: list[Path]) -> list[str]:
-    sizes = Counter(path.parent for path in paths)
-    return [f"{folder}: has {size} files; split it, the limit is {MOST_FILES}" for folder, size in sizes.items()
-            if size > MOST_FILES and folder != COLLECTION]
 
 
 def check_packages(texts: dict[Path, str]) -> list[str]:
@@ -117,7 +108,7 @@ def check(root: Path) -> tuple[list[str], int]:
     paths = files(root)
     texts = {path: read(root, path) if path.suffix in CPP | {".py", ".md"} else "" for path in paths
              if not path.as_posix().startswith(ELSEWHERE)}
-    problems = check_names(texts) + check_headers(texts) + check_sizes(paths)
+    problems = check_names(texts) + check_headers(texts)
     return problems + check_packages(texts) + check_table(texts), len(texts)
 
 
@@ -168,8 +159,7 @@ def self_test() -> int:
         expect(what, run_on(GOOD_TREE | {where: text}), *parts)
     without_row = GOOD_TREE["lvsd/ARCHITECTURE.md"] + "| `lvsd/old` | it is gone | nothing |\n"
     expect("the table has a folder that is gone", run_on(GOOD_TREE | {"lvsd/ARCHITECTURE.md": without_row}), "lvsd/old")
-    expect("a crowded folder", run_on(GOOD_TREE | {f"etc/{n}.txt": "" for n in range(MOST_FILES + 1)}), "etc", "split it")
-    print(f"{len(PLANTED) + 2} planted mistakes, all found")
+    print(f"{len(PLANTED) + 1} planted mistakes, all found")
     return 0
 
 

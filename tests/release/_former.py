@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The release before this one, built from git into the lab's cache: its package and its kernel module."""
 
-import os
 import subprocess
 from pathlib import Path
 
-from labkit import packages
+from labkit import host, packages
 from labkit.locking import one_at_a_time
 from labkit.machine import modules
 from labkit.machine.kernels import Kernel
@@ -33,7 +32,7 @@ def package() -> Path:
             packages.ensure("build", "package")
             _unpack()
             _run(f"""cmake --preset release -DCMAKE_BUILD_TYPE=None '-DCMAKE_CXX_FLAGS=-O0 -DNDEBUG -w' -DCMAKE_CXX_COMPILER_LAUNCHER=env
-                     cd build/release; ninja -j {os.cpu_count()} lvsd-all; cpack; mv packages/lvsd_*.deb {file}""", TREE)
+                     cd build/release; ninja -j {host.compilers()} lvsd-all; cpack; mv packages/lvsd_*.deb {file}""", TREE)
     return file
 
 
@@ -43,7 +42,7 @@ def module(kernel: Kernel) -> Path:
         if not file.exists():
             _unpack()
             work = TREE / "ipvs/kmod"
-            made = modules.make(kernel, "-C", work, f"-j{os.cpu_count()}", shared=(work,))
+            made = modules.make(kernel, "-C", work, f"-j{host.compilers()}", shared=(work,))
             assert made.returncode == 0, made.stdout
             (work / "ip_vs.ko").rename(file)
     return file

@@ -129,7 +129,7 @@ def enabled(release, installed):
     config = installed / "etc/lvsd/lvsd.toml"
     before = config.read_text()
     config.write_text(LATE)
-    run("systemctl", f"--root={installed}", "enable", "lvsd")
+    roots.chroot(installed, "systemctl", "enable", "lvsd")
     # Each change of the module runs depmod for every kernel, which takes long under emulation.
     others = [installed / "usr/lib/modules" / kernels.ensure(name).version for name in kernels.of(release)[1:]]
     for folder in others:

@@ -4,7 +4,7 @@ add_executable(lab-load load/main.cpp load/arguments.cpp load/address.cpp load/h
     load/report.cpp)
 target_link_libraries(lab-load PRIVATE lvs_options)
 
-# Programs that only tests run; `lab test` builds them in the release tree too, for the namespaces and the machine.
+# Programs that only tests run, in the namespaces and the machine.
 find_package(CLI11 REQUIRED)
 add_executable(vrrp_node EXCLUDE_FROM_ALL vrrp_node.cpp)
 target_link_libraries(vrrp_node PRIVATE lvs_vrrp_io lvs_options)

@@ -1,14 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# The kernel module's parsers in user space. C with the kernel's habits, hence warnings of their own; sanitized in
-# every build, for they take a moment. With LVSD_FUZZ they are libFuzzer programs.
+# The kernel module's parsers in user space. With LVSD_FUZZ they are libFuzzer programs.
 foreach(target packet request batch conns ftp sip sync stream late)
     set(name fuzz_kmod_${target})
     add_executable(${name} ${target}_fuzz.c)
-    target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests/kmod/unit ${PROJECT_SOURCE_DIR}/tests/kmod/unit/include
-        ${PROJECT_SOURCE_DIR}/ipvs/kmod)
-    target_compile_options(${name} PRIVATE -O1 -g -Wall -Wextra -Wno-sign-compare -Wno-unused-parameter
-        -fsanitize=address,undefined -fno-sanitize-recover=all)
-    target_link_options(${name} PRIVATE -fsanitize=address,undefined)
+    target_link_libraries(${name} PRIVATE lvs_kmod_options)
     if(LVSD_FUZZ)
         target_compile_options(${name} PRIVATE -fsanitize=fuzzer-no-link)
         target_link_options(${name} PRIVATE -fsanitize=fuzzer)

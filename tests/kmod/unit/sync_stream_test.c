@@ -161,7 +161,7 @@ static void begin_director(u32 n)
 	memset(d->table, 0, sizeof(d->table));
 	d->clock = draw(2) ? draw(U32_MAX) : U32_MAX / TICK - now - draw(FAULTS);
 	for (to = 0; to < world.n; to++) {
-		const union nf_inet_addr own = { .ip = n + 1 }, other = { .ip = to + 1 };
+		const union nf_inet_addr own = { .all = { n + 1 } }, other = { .all = { to + 1 } };
 		const siphash_key_t random = { { draw(U32_MAX), draw(U32_MAX) } };
 		struct lvs_stream_keys keys;
 

@@ -22,7 +22,7 @@ TRIPLET = "aarch64-linux-gnu"
 SYSROOT = CACHE / f"{NAME}-root"
 
 FOR_TESTS = ("?essential", "libubsan1", "netbase", "kmod", "iproute2", "iputils-ping", "procps", "ipvsadm", "nftables",
-             "iptables", "dbus-daemon", "curl", "openssl", "python3-pytest")
+             "iptables", "dbus-daemon", "curl", "openssl", "python3-pytest", "python3-pytest-timeout")
 # The packages' scripts would make these links.
 LINKS = {"usr/bin/awk": "mawk", "etc/passwd": "../usr/share/base-passwd/passwd.master",
          "etc/group": "../usr/share/base-passwd/group.master",

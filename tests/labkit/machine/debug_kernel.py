@@ -10,7 +10,6 @@ would never see the same twice, and cost a third.
 
 import hashlib
 import json
-import os
 import re
 import shutil
 import subprocess
@@ -18,7 +17,7 @@ import time
 from collections import deque
 from pathlib import Path
 
-from .. import packages, releases
+from .. import host, packages, releases
 from ..child import reading
 from ..locking import one_at_a_time
 from ..paths import CACHE
@@ -109,7 +108,7 @@ def _configure(tree: Path) -> None:
 def _compile(tree: Path) -> None:
     last, done, told = deque(maxlen=40), 0, time.monotonic()
     begun = told
-    command = ["nice", "make", "-C", tree, f"-j{os.cpu_count()}", *compiler(), "vmlinux", "modules"]
+    command = ["nice", "make", "-C", tree, f"-j{host.compilers()}", *compiler(), "vmlinux", "modules"]
     with reading(command) as running:
         for line in running.stdout:
             last.append(line)

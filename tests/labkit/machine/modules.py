@@ -7,7 +7,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from .. import workshop
+from .. import host, releases, workshop
 from ..locking import one_at_a_time
 from ..paths import BUILD, CACHE, ROOT
 from ..say import LabError, say, tail
@@ -51,7 +51,9 @@ def make(kernel: Kernel, *arguments, groups: tuple[str, ...] = (), shared: tuple
     if kernel.is_arm64:
         compiler, groups = ("ARCH=arm64", f"CROSS_COMPILE={arm64.TRIPLET}-"), (*groups, arm64.NAME)
     words = ["make", f"KDIR={kernels.ensure_headers(kernel)}", *compiler, *arguments]
-    return subprocess.run(workshop.command(kernel.release, ("module", *groups), *words, shared=shared), text=True,
+    # Debian 13 has the compiler of Debian 12, too. So these kernels need no workshop, which a container could not enter.
+    release = releases.here() if kernel.name in kernels.DEBIAN else kernel.release
+    return subprocess.run(workshop.command(release, ("module", *groups), *words, shared=shared), text=True,
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
 
@@ -69,7 +71,8 @@ def _build(kernel: Kernel, work: Path, *settings: str) -> None:
                     ignore=shutil.ignore_patterns("*.o", "*.ko", "*.mod", "*.mod.c", ".*.cmd", "lvs_config.h"))
     for module in work.rglob("*.ko"):  # Kbuild may no longer name it
         module.unlink()
-    made = make(kernel, "-C", work, f"-j{os.cpu_count()}", "W=1", "KCFLAGS=-Werror", *settings, shared=(work,))
+    flags = "-Werror" if kernel.name == "debug" else "-Werror -g0"  # debug information costs the compiler much time
+    made = make(kernel, "-C", work, f"-j{host.compilers()}", "W=1", f"KCFLAGS={flags}", *settings, shared=(work,))
     if made.returncode != 0:
         raise LabError(f"{SOURCE.relative_to(ROOT)} does not build:\n" + tail(made.stdout))
 

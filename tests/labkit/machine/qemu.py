@@ -7,16 +7,20 @@
 The lab uses this QEMU on every release. Under QEMU 7.2 of Debian 12, guests with two CPUs have crashed and hung.
 """
 
+import os
 import shutil
+import subprocess
 from pathlib import Path
 
-from .. import releases
+from .. import layer, releases
 from ..paths import CACHE
 from ..say import say
 from . import arm64, kernels
 
 HOME = CACHE / "qemu"
 ARM64_HOME = CACHE / "qemu-arm64"
+KVM = Path("/dev/kvm")
+KVM_BOOT = 10  # seconds; a KVM that works needs about one
 
 # mitigations=off and nokaslr: nothing hostile runs here, and addresses in an oops stay comparable.
 # tsc=reliable: the emulated TSC is the host's; without it the kernel falls back to a clock that traps.
@@ -30,6 +34,9 @@ KERNEL_COMMAND_LINE = ("loglevel=5 panic=-1 oops=panic mitigations=off nokaslr t
 # init_on_alloc=0: clearing every page is slow here. A machine that counts instructions keeps Debian's settings.
 # lpj: without it the second CPU measures its delay loop, which takes long on a busy host.
 FAST_COMMAND_LINE = " norandmaps init_on_alloc=0 lpj=8000000"
+
+# The clock counts timer interrupts. A missed interrupt is lost, so a pause of QEMU takes no time in the machine.
+JIFFIES_COMMAND_LINE = " clocksource=jiffies nohz=off highres=off"
 
 # The debug kernel: what it complains about with a WARN or a sanitizer's report ends the machine.
 # slub_debug=A: tests can make allocations of connections fail; Linux 6.1 cannot mark the cache later.
@@ -62,16 +69,40 @@ def ensure(for_arm64: bool = False) -> None:
         shutil.rmtree(work)
 
 
+def uses_kvm(options, kernel) -> bool:
+    """Only the emulator counts instructions and runs arm64. LVSD_KVM=0 asks for it in any case."""
+    if options.icount or kernel.is_arm64 or os.environ.get("LVSD_KVM") == "0" or not os.access(KVM, os.R_OK | os.W_OK):
+        return False
+    # The device proves nothing: inside another virtual machine, KVM may refuse a guest or hang it.
+    boot = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
+    verdict = CACHE / f"kvm-{kernel.name}"
+    if not verdict.exists() or not verdict.read_text().startswith(boot):
+        works = _boots_with_kvm(kernel)
+        say("the machines use KVM" if works else f"{KVM} does not boot Linux {kernel.name}; the machines are emulated")
+        verdict.write_text(f"{boot} {works}")
+    return verdict.read_text() == f"{boot} True"
+
+
+def _boots_with_kvm(kernel) -> bool:
+    """Without a RAM disk, the kernel comes as far as its root file system, and ends the machine."""
+    command = [*_machine(kernel, "kvm"), "-smp", "2", "-m", "1024", "-serial", "stdio",
+               "-append", f"console=ttyS0 {KERNEL_COMMAND_LINE}"]
+    try:
+        return b"Unable to mount root fs" in subprocess.run(command, input=b"", capture_output=True, timeout=KVM_BOOT).stdout
+    except subprocess.TimeoutExpired:
+        return False
+
+
 def command_line(options, kernel, ram_disk: int, ends: dict[str, int]) -> list[str]:
     """ends: descriptors of the machine's console and of its four ports (guest/guest.hpp)."""
-    accelerator = "tcg,tb-size=256,thread=" + ("single" if options.icount else "multi")
+    # tb-size: MiB of translated code. When they are full QEMU discards all, and the machine stalls for half a second.
+    emulator = "tcg,tb-size=768,thread=" + ("single" if options.icount else "multi")
     command = [
-        *_emulator(kernel), "-name", "lvsd-lab,process=qemu-lvsd-lab",
-        "-nodefaults", "-no-user-config", "-display", "none", "-no-reboot",
-        "-accel", accelerator, "-smp", str(1 if options.icount else options.cpus), "-m", str(options.memory),
-        "-kernel", str(kernel.vmlinux), "-initrd", f"/proc/self/fd/{ram_disk}",
+        *_machine(kernel, "kvm" if uses_kvm(options, kernel) else emulator),
+        "-smp", str(1 if options.icount else options.cpus), "-m", str(options.memory), "-initrd", f"/proc/self/fd/{ram_disk}",
         "-append", ("console=ttyAMA0 " if kernel.is_arm64 else "console=ttyS0 ") + KERNEL_COMMAND_LINE +
         ("" if options.icount else FAST_COMMAND_LINE) +
+        (JIFFIES_COMMAND_LINE if options.jiffies else "") +
         (DEBUG_COMMAND_LINE if kernel.name == "debug" else ""),
         "-chardev", f"socket,id=console,fd={ends['console']}", "-serial", "chardev:console",
         "-device", "virtio-serial-pci",
@@ -80,6 +111,8 @@ def command_line(options, kernel, ram_disk: int, ends: dict[str, int]) -> list[s
         command += ["-chardev", f"socket,id={name},fd={ends[name]}",
                     "-device", f"virtserialport,chardev={name},name=lab.{name}"]
     command += _share("host", options.root or (arm64.SYSROOT if kernel.is_arm64 else Path("/")), "readonly=on")
+    if options.has_layer:
+        command += _share("layer", layer.FILES, "readonly=on")
     for index, directory in enumerate(options.shared):
         command += _share(f"rw{index}", directory, "readonly=off")
     if options.icount:
@@ -91,12 +124,15 @@ def command_line(options, kernel, ram_disk: int, ends: dict[str, int]) -> list[s
     return command + (CARDS if options.cards else [])
 
 
-def _emulator(kernel) -> list[str]:
-    """The program, its board and its CPU."""
+def _machine(kernel, accelerator: str) -> list[str]:
+    """The program, its board, its CPU and the kernel."""
     if kernel.is_arm64:
-        return [*arm64.with_tree(), *_program(ARM64_HOME, "aarch64"), "-machine", "virt", "-cpu", ARM64_CPU]
-    return [*_program(HOME, "x86_64"), "-L", f"{HOME}/usr/share/seabios",
-            "-machine", "pc,usb=off,vmport=off,hpet=off", "-cpu", CPU]
+        board = [*arm64.with_tree(), *_program(ARM64_HOME, "aarch64"), "-machine", "virt", "-cpu", ARM64_CPU]
+    else:
+        board = [*_program(HOME, "x86_64"), "-L", f"{HOME}/usr/share/seabios", "-machine", "pc,usb=off,vmport=off,hpet=off",
+                 "-cpu", "host" if accelerator == "kvm" else CPU]
+    return [*board, "-name", "lvsd-lab,process=qemu-lvsd-lab", "-nodefaults", "-no-user-config", "-display", "none",
+            "-no-reboot", "-accel", accelerator, "-kernel", str(kernel.vmlinux)]
 
 
 def _program(home: Path, target: str) -> list[str]:

@@ -20,7 +20,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 
-from ..paths import bin_dir
+from .. import layer, paths
 from ..say import TIMED_OUT, LabError, say, tail
 from . import arm64, bytecode, initramfs, kernels, modules, qemu, stdin
 
@@ -38,6 +38,7 @@ class Options:
     cpus: int = 2
     memory: int = 1024
     icount: bool = False
+    jiffies: bool = False
     cards: bool = False
     cable: list[Path] | None = None  # the Unix sockets of this machine's end and of the other one's
     timeout: float = 600.0
@@ -47,16 +48,32 @@ class Options:
     terminal: bool = False
     verbose: bool = False
 
+    @property
+    def has_layer(self) -> bool:
+        """Whether the machine sees the servers of layer.py. They need the host's libraries."""
+        return not self.root and self.kernel != arm64.NAME
 
-def run(options: Options, command: list[str], environment=None, preset: str = "release") -> int:
+
+def prepare(kernel_name: str, ipvs: str) -> None:
+    """Fetches and builds the parts of a machine, so that run() can boot at once."""
+    kernel = kernels.ensure(kernel_name)
+    modules.for_ipvs(kernel, ipvs)
+    qemu.ensure(for_arm64=kernel.is_arm64)
+    qemu.uses_kvm(Options(), kernel)  # the first time, this is a trial boot
+    initramfs.build(kernel, b"")
+    bytecode.prepare()
+
+
+def run(options: Options, command: list[str]) -> int:
     """Boots a machine, runs the command in it, and returns its exit status."""
-    environment = dict(os.environ if environment is None else environment)
+    environment, preset = dict(os.environ), paths.preset()
     if options.kernel == arm64.NAME:
         arm64.ensure()
         environment.pop("PYTHONPYCACHEPREFIX", None)  # that root has its compiled Python in the usual places
         preset = arm64.NAME
-    bytecode.prepare()
-    qemu.ensure(for_arm64=options.kernel == arm64.NAME)
+    if options.has_layer:
+        layer.ensure("ipvs", *(["systemd"] if options.systemd else []))
+    prepare(options.kernel, options.ipvs)
     return Machine(options, command, environment, preset).run()
 
 
@@ -224,7 +241,7 @@ class _RawTerminal:
 
     def __enter__(self):
         self.before = termios.tcgetattr(0)
-        tty.setraw(0, termios.TCSADRAIN)  # the address that clients use, without prefix length
+        tty.setraw(0, termios.TCSADRAIN)
         signal.signal(signal.SIGWINCH, lambda *_: self.on_resize())
 
     def __exit__(self, *_):
@@ -274,7 +291,7 @@ def _write_all(descriptor: int, data: bytes) -> None:
 def _orders(options: Options, command, environment, preset: str, module_tree: Path) -> bytes:
     """The file /lab/run that guest/util.cpp reads."""
     records = [("cwd", "/" if options.root else os.getcwd()), ("modules", module_tree), ("ipvs", options.ipvs),
-               ("systemd", int(options.systemd))]
+               ("systemd", int(options.systemd)), ("layer", int(options.has_layer))]
     records += [("env", f"{key}={value}") for key, value in _environment(environment, preset).items()]
     records += [("shared", directory) for directory in options.shared]
     records += [("arg", word) for word in command]
@@ -286,7 +303,7 @@ def _orders(options: Options, command, environment, preset: str, module_tree: Pa
 
 def _environment(given, preset: str) -> dict[str, str]:
     kept = {key: value for key, value in given.items() if not (key + "=").startswith(NOT_PASSED)}
-    kept.update(HOME="/root", USER="root", LOGNAME="root", LVSD_LAB_VM="1")
+    kept.update(HOME="/root", USER="root", LOGNAME="root", LVSD_LAB_VM="1", LVSD_PRESET=preset)
     usual = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-    kept["PATH"] = f"{bin_dir(preset)}:{kept.get('PATH', '')}:{usual}".replace("::", ":")
+    kept["PATH"] = f"{paths.BUILD / preset / 'bin'}:{kept.get('PATH', '')}:{usual}".replace("::", ":")
     return kept

@@ -2,6 +2,7 @@
 """The test runner.
 
     testing.py            `tests/lab test`
+    coverage.py           `tests/lab coverage`
     plan.py               which tests a run includes
     tally.py              results, durations and the summary
     suites.py, gtest.py, pytest_lab.py      the kinds of test programs

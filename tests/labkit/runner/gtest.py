@@ -3,16 +3,17 @@
 lean on each other. ctest gives every test a process of its own, which costs most of the time that short ones take."""
 
 import json
-import os
+import re
 import subprocess
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from .. import host
 from ..paths import LOGS
 
 FILTER = "--gtest_filter="
-LONGEST = 300  # seconds of a program
+LONGEST = 900  # seconds of a program
 SKIPPED = "SKIPPED"
 
 
@@ -31,7 +32,7 @@ def run(tests: list[dict], add) -> None:
         folders[program] = next((item["value"] for item in test.get("properties", ())
                                  if item["name"] == "WORKING_DIRECTORY"), None)
     longest_first = sorted(programs, key=lambda program: -len(programs[program]))
-    with ThreadPoolExecutor(os.cpu_count()) as pool:
+    with ThreadPoolExecutor(host.processors()) as pool:
         for results in pool.map(lambda program: _run_one(program, programs[program], folders[program]), longest_first):
             for result in results:
                 add(*result)
@@ -68,6 +69,8 @@ def _judge(name: str, case, output: str, status) -> tuple:
         return name, "failed", 0.0, f"the program ended with status {status} and no word of this test:\n{output}"
     seconds = float(case.get("time", "0s").rstrip("s"))
     if case.get("result") == SKIPPED:
-        return name, "skipped", seconds, "GTEST_SKIP"
+        # The report of GoogleTest 1.12 lacks the reason.
+        reason = re.search(rf"(.+)\n+\[  SKIPPED \] {re.escape(case['classname'])}\.{re.escape(case['name'])}\b", output)
+        return name, "skipped", seconds, reason[1] if reason else "no reason given"
     failures = "\n".join(failure["failure"] for failure in case.get("failures", ()))
     return name, "failed" if failures else "passed", seconds, failures

@@ -18,9 +18,29 @@ from pathlib import Path
 from ..machine import kernels
 
 SIZES = ("quick", "short", "full", "long")
-# The sizes that each run includes. The full run repeats nothing of the short one.
-RUNS = {"quick": ("quick",), "short": ("quick", "short"), "full": ("full",), "long": SIZES}
 FOLDERS = {"netns": "netns", "vm": "vm", "release": "release", "selftest": "labkit/selftest"}  # below tests/
+
+
+@dataclass(frozen=True)
+class Run:
+    """A kind of run."""
+
+    sizes: tuple[str, ...]
+    suites: tuple[str, ...]
+    preset: str  # the programs of the tests of pytest; a full or a long test among them makes it release
+    units: tuple[str, ...]  # the presets in which ctest runs
+    seconds: int  # its tests take this long on two fast processors, until a run has recorded its own
+
+
+ALL = ("unit", *FOLDERS)
+RUNS = {
+    "quick": Run(("quick",), ("unit", "netns"), "dev", ("dev",), 120),
+    "short": Run(("quick", "short"), ALL, "dev", ("dev",), 270),
+    "full": Run(("full",), ALL, "release", ("release",), 2100),  # it repeats nothing of the short run
+    "long": Run(SIZES, ALL, "release", ("asan", "release"), 17000),
+    "sanitize": Run(("quick", "short"), ("unit",), "asan", ("asan",), 140),
+    "coverage": Run(("quick", "short"), ("unit", "netns"), "coverage", ("coverage",), 300),
+}
 
 
 @dataclass(frozen=True)
@@ -29,21 +49,31 @@ class Selection:
 
     run: str
     pattern: str = ""
+    kernel: str | None = None  # only the tests of tests/vm, on this kernel in place of 6.1
+    is_strict: bool = False  # a pattern finds no test beyond the sizes of the run
+
+    @property
+    def is_whole(self) -> bool:
+        return not self.pattern and not self.kernel
+
+    @property
+    def looks_further(self) -> bool:
+        return bool(self.pattern) and self.run == "short" and not self.is_strict
 
     def matches(self, name: str) -> bool:
         return bool(re.search(self.pattern, name))
 
     def includes(self, size: str) -> bool:
         """For a file, or a test of ctest. A pattern without an option also looks in the full size."""
-        return size in RUNS[self.run] or (size == "full" and self.run == "short" and bool(self.pattern))
+        return size in RUNS[self.run].sizes or (size == "full" and self.looks_further)
 
     def includes_test(self, size: str, file_size: str) -> bool:
-        """For a test of pytest. A pattern finds every test of a file that is included."""
-        return self.includes(size) or (bool(self.pattern) and self.run != "full" and self.includes(file_size))
+        """For a test of pytest. A pattern without an option finds every test of a file that is included."""
+        return self.includes(size) or (self.looks_further and self.includes(file_size))
 
     def may_match(self, suite: str) -> bool:
         """A pattern that begins with the name of a suite excludes the others. So does each side of a bar."""
-        if self.run == "quick" and suite not in ("unit", "netns"):
+        if suite not in (("vm",) if self.kernel else RUNS[self.run].suites):
             return False
         pattern, groups = self.pattern, 1
         while groups:  # a bar inside parentheses makes no side
@@ -58,9 +88,15 @@ class Job:
 
     suite: str
     machine: tuple = ()  # the kernel, then pairs of option and value; empty on the host
-    lane: str = "main"  # "pool": side by side; "beside": beside the main lane; "alone": while nothing else runs
+    # "pool": its files run side by side; "short": beside the pool; "beside": beside the main lane; "alone": while nothing else runs
+    lane: str = "main"
     tests: dict[Path, list[str]] = field(default_factory=dict)
     others: list[str] = field(default_factory=list)  # the tests of these files that the job does not run
+    sizes: set[str] = field(default_factory=set)
+
+    @property
+    def ids(self) -> list[str]:
+        return [test for tests in self.tests.values() for test in tests]
 
 
 def needs_of(file: Path) -> dict:
@@ -94,22 +130,25 @@ def short_name(test: str) -> str:
 def jobs(suite: str, collected: dict[Path, dict[str, str]], selection: Selection, leave_out) -> list[Job]:
     """`collected` has the tests of each file with their marks. Calls leave_out(id, size) for tests of other runs."""
     made: dict[tuple, Job] = {}
-    for kernel in kernels.NAMES if suite == "vm" else (None,):
+    booted = [selection.kernel] if selection.kernel else kernels.NAMES
+    for kernel in booted if suite == "vm" else (None,):
+        listed = "6.1" if selection.kernel else kernel  # the kernel whose tests it runs
         for file, marks in collected.items():
             needs = needs_of(file)
-            if kernel and kernel not in needs.get("kernels", kernels.DEBIAN):
+            if kernel and listed not in needs.get("kernels", kernels.DEBIAN):
                 continue
             for test, mark in marks.items():
-                size = size_of(suite, needs, mark, kernel)
+                size = size_of(suite, needs, mark, listed)
                 if not selection.includes_test(size, file_size(suite, needs)):
                     leave_out(f"{suite}{'-' + kernel if kernel else ''}/{short_name(test)}", size)
                     continue
                 name = f"vm-{kernels.series(kernel)}" if kernel else suite
                 if selection.matches(f"{name}/{short_name(test)}"):
-                    # A short test needs no counted time, so all of them share one machine.
-                    wants = needs | {"icount": False} if mark == "short" else needs
+                    # A short test measures no time. So all share one machine, whose clock stops when the host stalls it.
+                    wants = needs | {"icount": False, "jiffies": True} if mark == "short" else needs
                     machine, lane = _machine(kernel, wants), _lane(suite, wants, mark)
-                    job = made.setdefault((machine or file, lane), Job(name, machine, lane))
+                    job = made.setdefault((machine or (suite if lane == "pool" else file), lane), Job(name, machine, lane))
+                    job.sizes.add(size)
                     job.tests.setdefault(file, []).append(test)
     for job in made.values():
         job.others = [test for file, tests in job.tests.items() for test in collected[file] if test not in tests]
@@ -125,6 +164,8 @@ def _machine(kernel: str | None, needs: dict) -> tuple:
 def _lane(suite: str, needs: dict, mark: str) -> str:
     if suite == "netns":
         return "alone" if "full" in (mark, needs.get("size")) else "pool"
+    if mark == "short":
+        return "short"
     return "beside" if needs.get("beside") or needs.get("icount") else "main"
 
 

@@ -2,8 +2,6 @@
 """The pytest plugin between a test run and the lab's runner: it tells on stdout what is collected, begun and ended,
 one JSON object per line after a marker, so that a run that is cut off (a kernel that panics) still says where.
 
-It also ends a test that takes longer than 120 s, or than @pytest.mark.limit(SECONDS) allows.
-
 It reports the size that a mark gives each test. The runner names the tests that must not run with --leave-out.
 """
 
@@ -17,19 +15,14 @@ import pytest
 
 from .suites import MARK
 
-LIMIT = 120.0
-
 
 def _tell(**message) -> None:
     # Written to the descriptor pytest started with: capturing replaces descriptor 1 while a test runs.
+    # In a worker of xdist it leads nowhere; the controller gets each report, and tells it.
     os.write(_channel, (MARK + json.dumps(message) + "\n").encode())
 
 
 _channel = os.dup(1)
-
-
-class TookTooLong(BaseException):
-    """No Exception, and above all no OSError: what waits takes those for "not yet", or for the end of what it reads."""
 
 
 def pytest_addoption(parser):
@@ -40,7 +33,6 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "short(only): the test runs in the machine of the short run; or only these variants do")
     config.addinivalue_line("markers", "full: the test needs the host for itself, and `lab test --full` runs it")
     config.addinivalue_line("markers", "long(unless): only `lab test --long` runs the test; the variants in `unless` always run")
-    config.addinivalue_line("markers", "limit(seconds): end the test after so many seconds instead of 120")
     # A shell gives what it runs in the background SIGINT ignored, and everybody started from there inherits it: a test
     # that interrupts somebody would wait in vain.
     signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -82,22 +74,8 @@ def pytest_collectreport(report):
               text=str(report.longrepr))
 
 
-@pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_protocol(item):
-    mark = item.get_closest_marker("limit")
-    limit = float(mark.args[0]) if mark else LIMIT
-
-    def too_long(*_):
-        raise TookTooLong(f"the test took longer than {limit:g} s")
-
-    _tell(kind="begun", id=item.nodeid, limit=limit)
-    previous = signal.signal(signal.SIGALRM, too_long)
-    signal.setitimer(signal.ITIMER_REAL, limit)
-    try:
-        yield
-    finally:
-        signal.setitimer(signal.ITIMER_REAL, 0)
-        signal.signal(signal.SIGALRM, previous)
+def pytest_timeout_set_timer(item, settings):
+    _tell(kind="begun", id=item.nodeid, limit=settings.timeout)
 
 
 _phases: dict[str, list] = {}
@@ -107,7 +85,7 @@ def pytest_runtest_logreport(report):
     """One test has up to three reports: setup, call, teardown. The worst counts."""
     phases = _phases.setdefault(report.nodeid, [])
     phases.append(report)
-    if report.when != "teardown":
+    if report.when in ("setup", "call"):  # xdist reports a dead worker in place of the teardown
         return
     del _phases[report.nodeid]
     worst = next((phase for phase in phases if phase.failed), None) or \

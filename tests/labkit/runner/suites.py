@@ -10,6 +10,7 @@ import threading
 from pathlib import Path
 from xml.etree import ElementTree
 
+from .. import host
 from ..child import reading
 from ..paths import LOGS, ROOT, TESTS, bin_dir
 from . import gtest
@@ -17,8 +18,9 @@ from .plan import SIZES, Job, Selection, short_name
 from .tally import Result
 
 MARK = "@lab "  # begins a message of pytest_lab.py, which this module must not import: pytest may not be there yet
-PYTEST = ("/usr/bin/python3", "-m", "pytest", "-p", "labkit.runner.pytest_lab", "-p", "no:cacheprovider",
-          "--import-mode", "importlib", "-q")
+TIMEOUT = 600  # seconds, of a test without @pytest.mark.timeout; it only ends a test that hangs
+PYTEST = ("env", "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1", "/usr/bin/python3", "-m", "pytest", "-p", "pytest_timeout", f"--timeout={TIMEOUT}",
+          "-p", "labkit.runner.pytest_lab", "-p", "no:cacheprovider", "--import-mode", "importlib", "-q")
 GRACE = 120  # seconds after the limit of a test, until its machine counts as hung
 MAX_PATTERN = 60_000  # bytes in one command line argument; the kernel's limit is 128 KiB
 
@@ -36,7 +38,7 @@ def ctest_suite(suite: str, directory: Path, tally, selection: Selection) -> Non
     """Runs each GoogleTest program as a whole, and the other tests with ctest. A label gives the size of a test."""
     if not (directory / "CTestTestfile.cmake").exists():
         return
-    listed = subprocess.run(["ctest", "--test-dir", directory, "--show-only=json-v1"], stdout=subprocess.PIPE,
+    listed = subprocess.run(["ctest", "--test-dir", directory, "-C", "slow", "--show-only=json-v1"], stdout=subprocess.PIPE,
                             text=True, check=True)
     meant = []
     for test in json.loads(listed.stdout)["tests"]:
@@ -74,8 +76,8 @@ ENDED = re.compile(r"\s*\d+/\d+ Test\s+#\d+: (.*?) \.*\s*(\*\*\*)?(Passed|Failed
 
 def _ctest_run(suite: str, directory: Path, tally, arguments: list[str], expected: int) -> None:
     junit = LOGS / f"{suite}-{len(tally.results)}.xml"
-    command = ["ctest", "--test-dir", str(directory), "-j", str(os.cpu_count()), "--output-junit", str(junit),
-               "--timeout", "300", *arguments]
+    command = ["ctest", "--test-dir", str(directory), "-j", str(host.processors()), "--output-junit", str(junit),
+               "-C", "slow", "--timeout", str(TIMEOUT), *arguments]
     before = tally.told(suite)
     with open(LOGS / f"{suite}.log", "a") as log, reading(command) as running:
         failed = []
@@ -125,7 +127,7 @@ class PytestRun:
             return
         message = json.loads(rest)
         if message["kind"] == "collected":
-            self.open = message["tests"]
+            self.open |= message["tests"]
         elif message["kind"] == "begun":
             self.running, self.limit = message["id"], message["limit"]
         elif message["kind"] == "ended":
@@ -189,10 +191,14 @@ def pytest_suite(job: Job, tally, prefix: list) -> None:
     """Runs the job. `prefix` begins the command line; it may boot a machine."""
     names = [str(file.relative_to(ROOT)) for file in job.tests]
     log_path = LOGS / f"{job.suite}-{job.lane}-{short_name(names[0]).removesuffix('.py').replace('/', '-')}.log"
-    others = log_path.with_suffix(".json")
+    others = log_path.with_suffix(f".{os.getpid()}.json")
     others.write_text(json.dumps(job.others))
     run = PytestRun(job.suite, tally)
     command = [*prefix, *PYTEST, "--rootdir", ROOT, f"--leave-out={others}", *names]
+    run.open = dict.fromkeys(job.ids, "")
+    if job.lane == "pool" and len(names) > 1:
+        workers = min(5 * host.processors(), 16, 2 * host.memory() // host.GIB, len(names))  # the tests mostly wait
+        command += ["-p", "xdist.plugin", "--numprocesses", workers, "--dist", "loadfile", "--max-worker-restart", 0]
     has_real_clock = job.machine and ("icount", True) not in job.machine
     with open(log_path, "a") as log, reading(command, cwd=ROOT, env=environment()) as running:
         watchdog = Watchdog(running)

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The results of a run: a line for each test, the durations of the files, and the summary."""
 
+import os
 import re
 import threading
-from collections import Counter
+from collections import Counter, defaultdict
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -44,9 +45,8 @@ class Tally:
 
     def _add(self, result: Result) -> None:
         self.results.append(result)
-        word = {"passed": "ok", "failed": "FAILED", "skipped": "skipped"}[result.outcome]
-        why = f"  ({result.text.strip().splitlines()[-1]})" if result.outcome == "skipped" and result.text else ""
-        print(f"{word:8}{result.seconds:8.2f} s  {result.id}{why}", flush=True)
+        if result.outcome != "skipped":  # the summary has one line for each reason
+            print(f"{'ok' if result.outcome == 'passed' else 'FAILED':8}{result.seconds:8.2f} s  {result.id}", flush=True)
         if result.outcome == "failed":
             log = LOGS / (re.sub(r"[^\w.\[\]-]+", "_", result.id)[:150] + ".log")
             log.write_text(result.text + "\n")
@@ -66,14 +66,22 @@ class Tally:
             files[result.id.partition("." if result.id.startswith("unit/") else "::")[0]] += result.seconds
         return files
 
-    def finish(self, seconds: float) -> int:
+    def finish(self, steps: Counter) -> int:
+        """Prints the summary, with the seconds of the steps, and returns the exit status."""
         failed = [result for result in self.results if result.outcome == "failed"]
-        print(f"\nin {seconds:.0f} s; the slowest files:")
+        parts = ", ".join(f"{step} {seconds:.0f} s" for step, seconds in steps.items() if seconds >= 1)
+        print(f"\nin {steps.total():.0f} s ({parts}); the slowest files:")
         for name, spent in self.durations().most_common(SLOWEST):
             print(f"{spent:8.0f} s  {name}")
         if self.left_out:
             sizes = ", ".join(f"{count} {size}" for size, count in Counter(self.left_out.values()).items())
             print(f"left to other runs: {sizes}; see left-out.txt in {LOGS}")
+        reasons = defaultdict(list)
+        for result in self.results:
+            if result.outcome == "skipped":
+                reasons[result.text.strip().rpartition("\n")[2]].append(result.id)
+        for reason, names in reasons.items():
+            print(f"{len(names)} skipped ({os.path.commonprefix(names)}{'*' if len(names) > 1 else ''}): {reason}")
         for result in failed:
             print(f"FAILED  {result.id}")
             if len(failed) <= EXPLAINED:

@@ -8,10 +8,11 @@ import re
 import subprocess
 import sys
 import threading
+from collections import Counter
 
 import pytest
 
-from labkit import bench, build, child, locking, packages, priority, progress
+from labkit import bench, build, child, locking, packages, progress
 from labkit.machine import initramfs, kernels, vm
 from labkit.runner import gtest, plan, suites, tally as tallies
 from labkit.runner.plan import Selection
@@ -85,7 +86,7 @@ def test_what_ctest_prints_is_understood():
 
 
 def test_a_summary_fails_when_nothing_ran(capsys):
-    assert tallies.Tally().finish(1.0) == 1
+    assert tallies.Tally().finish(Counter()) == 1
     assert capsys.readouterr().out.endswith("0 passed, 0 failed\n")
 
 
@@ -112,7 +113,7 @@ def test_the_last_line_counts_what_was_skipped(capsys):
     tally = tallies.Tally()
     tally.add(tallies.Result("unit/a", "passed", 0.1))
     tally.add(tallies.Result("unit/b", "skipped", 0.0, "needs the moon"))
-    assert tally.finish(1.0) == 0
+    assert tally.finish(Counter()) == 0
     out = capsys.readouterr().out
     assert "needs the moon" in out
     assert out.splitlines()[-1] == "1 passed, 0 failed, 1 skipped"
@@ -150,8 +151,10 @@ def test_the_short_and_the_full_run_repeat_nothing_and_the_long_run_has_everythi
     assert ran["quick"] <= ran["short"] and ran["short"] | ran["full"] <= ran["long"]
     assert {test for _, test in ran["long"]} == {test for tests in collected.values() for test in tests}
     if suite == "vm":
-        assert [job.machine for job in jobs["short"]] == [("6.1", ("ipvs", "bundled"), ("memory", 2048))]
+        assert [job.machine for job in jobs["short"]] == [("6.1", ("ipvs", "bundled"), ("jiffies", True), ("memory", 2048))]
         assert {("vm-6.12", test) for _, test in ran["short"]} <= ran["full"]
+        [other] = plan.jobs(suite, collected, Selection("short", kernel="6.12"), lambda *_: None)
+        assert (other.suite, other.ids) == ("vm-6.12", jobs["short"][0].ids)
 
 
 def test_the_newest_kernel_is_chosen_by_number_and_signed():
@@ -170,7 +173,7 @@ def test_the_newest_kernel_is_chosen_by_number_and_signed():
 
 def test_packages_have_the_names_of_their_release():
     assert "libboost1.81-dev" in packages.names(("build",), "bookworm")
-    later = packages.names(("build", "test"), "trixie")
+    later = packages.names(("build", "pytest"), "trixie")
     assert "libboost-dev" in later and not [name for name in later if "1.81" in name or name == "clang-format-14"]
 
 
@@ -210,11 +213,10 @@ def test_x():
         except OSError:
             pass
 """)
-    done = subprocess.run(["/usr/bin/python3", "-m", "pytest", "-p", "labkit.runner.pytest_lab", "-p", "no:cacheprovider", "-q",
-                           "--rootdir", tmp_path, tmp_path / "test_x.py"], cwd=tmp_path, stdin=subprocess.DEVNULL,
+    done = subprocess.run([*suites.PYTEST, "--rootdir", tmp_path, tmp_path / "test_x.py"], cwd=tmp_path, stdin=subprocess.DEVNULL,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
     assert done.returncode == 1
-    assert "the test took longer than 0.2 s" in done.stdout
+    assert re.search(r"Timeout \(?>0.2s", done.stdout)
 
 
 def test_a_build_tells_how_long_it_will_take():
@@ -262,15 +264,6 @@ def test_two_labs_do_not_build_at_once(tmp_path, monkeypatch):
     monkeypatch.setattr(build, "_build", compile_it)
     child.side_by_side(lambda: build.build("release"), lambda: build.build("release"))
     assert most == [1, 1]
-
-
-def test_work_that_gave_way_gets_the_usual_priority():
-    with child.reading([*child.GIVES_WAY, "sh", "-c", "echo begun; exec sleep 1000"]) as running:
-        running.stdout.readline()
-        priority.end_giving_way()
-        nice = os.getpriority(os.PRIO_PROCESS, running.pid)
-        running.kill()
-    assert nice == os.getpriority(os.PRIO_PROCESS, 0)
 
 
 def test_the_lock_of_the_cache_is_not_taken_twice(tmp_path, monkeypatch):
@@ -486,6 +479,16 @@ def test_long_tests_are_named_and_not_counted(marked_file, selection, ran, left_
         suites.pytest_suite(job, tally, [])
     assert {result.id.removeprefix("netns/test_x.py"): result.outcome for result in tally.results} == dict.fromkeys(ran, "passed")
     assert {name.removeprefix("netns/test_x.py") for name in tally.left_out} == set(left_out)
+
+
+def test_the_tests_of_a_worker_that_dies_have_failed(marked_file):
+    marked_file.write_text("import os\ndef test_dies(): os._exit(0)\ndef test_next(): pass\n")
+    other = marked_file.with_name("test_y.py")
+    other.write_text("def test_fails(): assert False\n")
+    tally = Tally()
+    [job] = plan.jobs("netns", suites.collect("netns", [marked_file, other], tally), Selection("short"), None)
+    suites.pytest_suite(job, tally, [])
+    assert sorted(tally.results) == [(f"netns/{name}", "failed") for name in job.ids]
 
 
 @pytest.mark.parametrize("text", [LONG.replace("KEPT", "misspelt"), "import no_such_module"], ids=["variant", "import"])

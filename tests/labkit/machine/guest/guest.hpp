@@ -36,6 +36,7 @@ struct Run {
     std::vector<std::string> env;
     std::vector<std::string> shared;  // directories shared read-write; the n-th has the mount tag "rwN"
     bool systemd = false;
+    bool has_layer = false;  // the share "layer" lies on top of the host's files
     bool terminal = false;
     unsigned short rows = 24;
     unsigned short columns = 80;

@@ -35,14 +35,17 @@ void load_modules() {
 
 // With cache=loose the machine keeps the host's files in its page cache. Without it, every exec would read the program
 // from the host page by page. The machine may miss a change that the host makes meanwhile, which does no harm here.
-void mount_overlay() {
-    for (const char* directory : {"/lower", "/cow", "/newroot"})
+void mount_overlay(const Run& run) {
+    constexpr const char* kShare = "trans=virtio,version=9p2000.L,msize=512000,cache=loose";
+    for (const char* directory : {"/lower", "/layer", "/cow", "/newroot"})
         mkdir(directory, 0755);
-    mount_or_fail("host", "/lower", "9p", MS_RDONLY, "trans=virtio,version=9p2000.L,msize=512000,cache=loose");
+    mount_or_fail("host", "/lower", "9p", MS_RDONLY, kShare);
+    if (run.has_layer) mount_or_fail("layer", "/layer", "9p", MS_RDONLY, kShare);
     mount_or_fail("cow", "/cow", "tmpfs", 0, "mode=0755,size=75%");
     mkdir("/cow/upper", 0755);
     mkdir("/cow/work", 0755);
-    mount_or_fail("root", kRoot, "overlay", 0, "lowerdir=/lower,upperdir=/cow/upper,workdir=/cow/work");
+    const std::string lower = run.has_layer ? "/layer:/lower" : "/lower";
+    mount_or_fail("root", kRoot, "overlay", 0, ("upperdir=/cow/upper,workdir=/cow/work,lowerdir=" + lower).c_str());
 }
 
 void mount_kernel_file_systems() {
@@ -173,7 +176,7 @@ void enter_host_root(const Run& run) {
     mount_or_fail("proc", "/proc", "proc");
     mount_or_fail("dev", "/dev", "devtmpfs");
     load_modules();
-    mount_overlay();
+    mount_overlay(run);
     mount_kernel_file_systems();
     carry_over();
     link_modules(run);

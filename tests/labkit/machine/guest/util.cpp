@@ -92,6 +92,8 @@ static void take_record(Run& run, const std::string& key, const std::string& val
         run.env.push_back(value);
     else if (key == "shared")
         run.shared.push_back(value);
+    else if (key == "layer")
+        run.has_layer = value == "1";
     else if (key == "systemd")
         run.systemd = value == "1";
     else if (key == "terminal")

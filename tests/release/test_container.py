@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The README's two commands in a Debian as small as its container image, with the capabilities that Docker gives by default."""
+
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from labkit import packages, releases, roots
+from labkit.paths import LOGS, ROOT
+
+LAB = {"size": "long"}
+CAPABILITIES = ("chown", "dac_override", "fowner", "fsetid", "kill", "setgid", "setuid", "setpcap", "net_bind_service", "net_raw",
+                "sys_chroot", "mknod", "audit_write", "setfcap")
+DAEMONS = ("systemd", "dbus", "dbus-daemon", "polkitd", *packages.SERVICES)
+
+
+@pytest.fixture(params=releases.SUITES)
+def root(request, tmp_path):
+    made = tmp_path / request.param
+    roots.bootstrap(request.param, (), made)
+    shutil.rmtree(made / "var/lib/apt/lists")
+    (made / "etc/hosts").write_text("127.0.0.1 localhost\n::1 localhost\n")
+    shutil.copytree(ROOT, made / "lvsd", symlinks=True, ignore=lambda folder, _: ["build"] if folder == str(ROOT) else [])
+    yield made
+    shutil.rmtree(made)
+
+
+def lab(root, command: str) -> str:
+    confined = ["setpriv", "--inh-caps=-all", "--bounding-set=-all,+" + ",+".join(CAPABILITIES),
+                "env", "-i", "-C", "/lvsd", "HOME=/root", "PATH=/usr/sbin:/usr/bin"]
+    log = LOGS / f"container-{root.name}-{command}.log"
+    with log.open("w") as output:
+        done = subprocess.run(roots.inside(root, *confined, "tests/lab", command), stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+    assert done.returncode == 0, log.read_text()[-5000:]
+    return log.read_text()
+
+
+@pytest.mark.timeout(5400)
+def test_both_commands_pass_and_install_no_daemon(root):
+    lab(root, "demo")
+    said = lab(root, "test")
+    assert re.search(r"(?m)^ok .* vm-6\.1/", said) and re.search(r"(?m)^ok .* unit/", said)
+    assert re.search(r"(?m)^\d+ skipped \(netns/\*\): making namespaces needs CAP_SYS_ADMIN$", said)
+    assert packages.missing(DAEMONS, root) == sorted(DAEMONS)
