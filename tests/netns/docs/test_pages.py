@@ -27,7 +27,8 @@ CARRIED_OUT_BY = {
 def test_every_guide_with_steps_is_carried_out():
     tested = {guide for test, guides in CARRIED_OUT_BY.items() for guide in guides.split()
               if f'"{guide}"' in (ROOT / "tests" / test).read_text()}
-    assert {path.stem for path in FOLDER.glob("*.md") if steps(path.read_text())} == tested
+    benchmarks = {"performance"}  # its commands are those of the lab, not steps on a cluster
+    assert {path.stem for path in FOLDER.glob("*.md") if steps(path.read_text())} == tested | benchmarks
 
 
 def test_a_block_says_where_it_belongs():
