@@ -357,12 +357,12 @@ private:
         for (std::size_t i = 3; i < line.size() && !servers.empty(); ++i) {
             const auto& word = line.peek(i);
             const auto limit =
-                word.starts_with("u:") || word.starts_with("l:") ? parse_integer(word.substr(2)) : std::nullopt;
+                word.starts_with("u:") || word.starts_with("l:") ? parse_integer(word.substr(2)).value_or(-1) : -1;
             if (i == 3 && parse_integer(word)) {
                 options.weight = *Weight::make(scope_.fit(*parse_integer(line.take(i)), 0, 65535, line));
-            } else if (limit && *limit >= 0) {
+            } else if (limit >= 0) {
                 (line.take(i).starts_with('u') ? options.upper_threshold : options.lower_threshold) =
-                    static_cast<std::uint32_t>(*limit);
+                    static_cast<std::uint32_t>(limit);
             } else if (word.starts_with('"') && line.peek(i + 1).starts_with('"') && check &&
                        check->kind.starts_with("http")) {
                 set_http(*check, unquoted(line.take(i)), unquoted(line.take(i + 1)));
