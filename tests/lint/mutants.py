@@ -134,7 +134,7 @@ def is_killed(mutant, result):
 
 def self_test():
     mutant = Mutant("m", "tests/lint/common.py", [])
-    for old, problem in (("def  files(", ()), ("no such text", ("0 times",)), ("import", ("3 times",))):
+    for old, problem in (("def  files(", ()), ("no such text", ("0 times",)), ("import", ("4 times",))):
         mutant.old = [old]
         expect(old, misfits([mutant]), *problem)
     expect("a file that has moved", misfits([Mutant("m", "gone.cpp", [])]), "gone.cpp")
