@@ -50,6 +50,18 @@ def kept():
 
 
 @contextmanager
+def real_time():
+    """This thread runs before all ordinary processes, where the host allows that."""
+    scheduler = os.sched_getscheduler(0)
+    with suppress(PermissionError):
+        os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
+    try:
+        yield
+    finally:
+        os.sched_setscheduler(0, scheduler, os.sched_param(0))
+
+
+@contextmanager
 def on_processor(index: int):
     """The programs that start meanwhile get one processor, so lvsd gets one worker. The index wraps around."""
     allowed = os.sched_getaffinity(0)

@@ -293,6 +293,8 @@ void MainLoop::emit(events::Event event, Time when) {
 // Counters change constantly and trigger no snapshot, so a caller's request triggers one.
 void MainLoop::refresh() {
     if (!desired().is_running() || publisher_.is_fresh()) return;
+    // The first step with a configuration opens no listener yet. A snapshot would call a service up that refuses clients.
+    if (desired().proxy.generation == 0) return;
     kernel_->reconciler().want_counters();
     publisher_.show();
 }

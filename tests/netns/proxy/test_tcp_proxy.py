@@ -11,14 +11,16 @@ import socket
 import ssl
 import struct
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 import pytest
 
 from labkit import topology
+from labkit.dbus_peer import DESCRIBE, Peer
 from labkit.director import Director
 from labkit.health import assert_healthy, lvsctl_of
+from labkit.priority import real_time
 from labkit.routers import STEADY
 from labkit.waiting import wait_for
 from netns.proxy.test_proxy import make_certificate, restart_processes
@@ -332,6 +334,14 @@ def test_all_addresses_both_families_and_the_proxy_protocol(rig):
     assert not director.status()["daemon"]["concerns"]
     with pytest.raises(OSError, match="in use"):
         rig.cluster["d1"].in_namespace(lambda: socket.create_server((VIP, 5433), reuse_port=True))
+
+
+@pytest.mark.parametrize("start", range(5))
+def test_a_service_listens_before_the_first_status_shows_it(rig, start):
+    director = Director(rig.cluster["d1"], service().replace(CHECK, "")).start()
+    with real_time(), closing(wait_for(lambda: Peer(director.socket, PATIENCE), PATIENCE, "lvsd answers", 0.001)) as lvsd:
+        wait_for(lambda: json.loads(lvsd.call(*DESCRIBE))["services"], PATIENCE, "the service is shown", 0)
+        assert_works(rig.connect(), rig.accept()[1])
 
 
 def test_a_service_on_all_addresses_does_not_connect_to_itself_for_ever(rig):
