@@ -7,14 +7,12 @@ SANITIZE = address,undefined
 CFLAGS = -O1 -g -Wall -Wextra -Wno-sign-compare -Wno-unused-parameter -fsanitize=$(SANITIZE) \
 	-fno-sanitize-recover=all -I. -Iinclude -I$(MODULE)
 OUT ?= .
-NAMES = core_test conn_table_test retry_test control_test ftp_test sip_test sync_test sync_stream_test late_test fullnat_test udp_ports_test sched_test sched_tournament_test sched_twos_test sched_mh_test sched_cost_test sched_stress_test
+NAMES = $(basename $(wildcard *_test.c))
 TESTS = $(addprefix $(OUT)/,$(NAMES))
 SOURCES = $(wildcard *.h) $(wildcard include/*/*.h) $(wildcard $(MODULE)/*/*.[ch])
 
 check: $(TESTS)
 	for test in $(TESTS); do $(EMULATOR) $$test || exit 1; done
-
-build: $(TESTS)
 
 $(OUT)/%: %.c $(SOURCES)
 	$(CC) $(CFLAGS) -pthread -o $@ $<
@@ -22,4 +20,4 @@ $(OUT)/%: %.c $(SOURCES)
 clean:
 	rm -f $(TESTS)
 
-.PHONY: check build clean
+.PHONY: check clean
