@@ -10,11 +10,11 @@ from labkit.waiting import wait_for
 
 
 class Speaker(Process):
-    def __init__(self, node, priority, *options, interval="50ms", addresses=(f"{VIP}/24",), name="vrrp"):
+    def __init__(self, node, priority, *options, interface="eth0", interval="50ms", addresses=(f"{VIP}/24",), name="vrrp"):
         self.pipe = node.directory / f"{name}.commands"
         if not self.pipe.exists():
             os.mkfifo(self.pipe)
-        started = node.start(name, ["sh", "-c", 'exec "$@" <> "$0"', self.pipe, "vrrp_node", "--interface", "eth0", "--vrid", 51,
+        started = node.start(name, ["sh", "-c", 'exec "$@" <> "$0"', self.pipe, "vrrp_node", "--interface", interface, "--vrid", 51,
                                     "--priority", priority, "--interval", interval,
                                     *(f"--address={address}" for address in addresses), *options])
         super().__init__(name, started.popen, started.log)

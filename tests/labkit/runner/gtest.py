@@ -32,7 +32,7 @@ def run(tests: list[dict], add) -> None:
         folders[program] = next((item["value"] for item in test.get("properties", ())
                                  if item["name"] == "WORKING_DIRECTORY"), None)
     longest_first = sorted(programs, key=lambda program: -len(programs[program]))
-    with ThreadPoolExecutor(host.processors()) as pool:
+    with ThreadPoolExecutor(2 * host.processors()) as pool:  # the slow programs mostly wait
         for results in pool.map(lambda program: _run_one(program, programs[program], folders[program]), longest_first):
             for result in results:
                 add(*result)

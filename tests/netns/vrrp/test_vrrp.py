@@ -97,8 +97,7 @@ def test_one_speaker_per_network_namespace(cluster):
 
 def test_a_missing_interface_is_waited_for(cluster):
     d1 = cluster["d1"]
-    process = d1.start("vrrp", ["vrrp_node", "--interface", "late0", "--interval", "50ms", "--address",
-                                "192.0.2.100/24"])
+    process = Speaker(d1, 100, interface="late0", addresses=["192.0.2.100/24"])
     wait_for(lambda: "waiting r IPv4 interface" in process.output(), 10, "it waits")
     d1.run(["ip", "link", "add", "late0", "type", "veth", "peer", "name", "late1"])
     wait_for(lambda: "waiting r IPv4 link" in process.output(), 10, "the link is down")
@@ -108,7 +107,7 @@ def test_a_missing_interface_is_waited_for(cluster):
     d1.run(["ip", "addr", "add", "192.0.2.1/24", "dev", "late0"])
     wait_for(lambda: holds(d1, "192.0.2.100"), 10, "master")
     d1.run(["ip", "link", "del", "late0"])
-    wait_for(lambda: Speaker.states(process)[-1] == ("initialize", "interface"), 10, "it stops")
+    wait_for(lambda: process.states()[-1] == ("initialize", "interface"), 10, "it stops")
     assert "trouble" not in process.output()
 
 
