@@ -36,7 +36,7 @@ def groups(*presets: str) -> list[str]:
 
 
 def is_built(preset: str) -> bool:
-    return any((BUILD / preset / "bin").glob("lvsd*"))
+    return (BUILD / preset / "bin/lvsd").exists()
 
 
 def ensure_runnable() -> None:

@@ -32,7 +32,7 @@ GROUPS = {
     "coverage": ("llvm-19",),
     "vm": ("g++", "kmod", "zstd"),
     "cluster": ("iproute2", "iputils-ping", "procps", "netbase"),
-    "module": ("make", "gcc", "gcc-12", "kmod", "xz-utils", "libelf-dev"),
+    "module": ("perl", "make", "gcc", "gcc-12", "kmod", "xz-utils", "libelf-dev"),
     "debug-kernel": ("make", "gcc-12", "bison", "flex", "bc", "libelf-dev", "libssl-dev", "kmod", "xz-utils", "perl"),
     "sparse": ("sparse",),
     "ipvs": ("ipvsadm", "nftables"),
