@@ -5,7 +5,6 @@ All work of the machine counts, also that of timers. The same run with packets t
 """
 
 import re
-import statistics
 import time
 from pathlib import Path
 
@@ -36,12 +35,12 @@ class Connections:
         bench.sh(f"""echo 1 > /proc/sys/net/ipv6/conf/all/disable_ipv6
             ip route add default via {router}; ip route add 10.2.1.0/24 via {router}
             ipvsadm --set 1000000 {TIMEOUT} {TIMEOUT}; ipvsadm -R <<END\n{table}END""", inside=True)
-        self.send("12.0.0.0", OPEN, f"{OPENING} >data <data")
+        self.send("tap0", "12.0.0.0", OPEN, f"{OPENING} >data <data")  # a card would take minutes for them
         time.sleep(TIMEOUT)
 
-    def send(self, first_client: str, count: int, packets: str) -> int:
-        return self.bench.tool("whole", self.source, MAC, first_client, self.vip, SERVERS[0] if self.is_nat else "-", count,
-                               *packets.split(), inside=self.source == "tap0")
+    def send(self, device: str, first_client: str, count: int, packets: str) -> int:
+        return self.bench.tool("whole", device, MAC, first_client, self.vip, SERVERS[0] if self.is_nat else "-", count,
+                               *packets.split(), inside=device == "tap0")
 
     def counters(self) -> tuple[int, int, int]:
         """The packets that IPVS has handled, those that have left, and the connections in the table."""
@@ -51,10 +50,11 @@ class Connections:
                 sum(int(word) for line in table if "-> 0A" in line for word in line.split()[-2:]))
 
     def cost(self, packets: str, out: bool = True) -> float:
-        """The median of three runs, with the generator."""
+        """The least of five runs, with the generator. Periodic work of the machine adds 3 million instructions to some runs,
+        also to those whose packets reach no stack."""
         def once() -> float:
             before, begun = self.counters(), busy()
-            sent = self.send("11.0.0.0", count, packets)
+            sent = self.send(self.source, "11.0.0.0", count, packets)
             time.sleep(TIMEOUT + 20)
             spent = busy() - begun
             found = [now - then for now, then in zip(self.counters(), before)]
@@ -63,4 +63,4 @@ class Connections:
             return spent / count
 
         count = len(SERVERS) * (2500 // len(packets.split()) // self.bench.scale)
-        return statistics.median(once() for _ in range(3))
+        return min(once() for _ in range(5))
