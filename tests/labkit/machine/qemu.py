@@ -36,7 +36,8 @@ KERNEL_COMMAND_LINE = ("loglevel=5 panic=-1 oops=panic mitigations=off nokaslr t
 FAST_COMMAND_LINE = " norandmaps init_on_alloc=0 lpj=8000000"
 
 # The clock counts timer interrupts. A missed interrupt is lost, so a pause of QEMU takes no time in the machine.
-JIFFIES_COMMAND_LINE = " clocksource=jiffies nohz=off highres=off"
+# maxcpus: the guest program starts the other CPUs once the devices are set up. QEMU 10.0 has left one without a timer in a boot.
+JIFFIES_COMMAND_LINE = " clocksource=jiffies nohz=off highres=off maxcpus=1"
 
 # The debug kernel: what it complains about with a WARN or a sanitizer's report ends the machine.
 # slub_debug=A: tests can make allocations of connections fail; Linux 6.1 cannot mark the cache later.

@@ -28,6 +28,7 @@ from . import arm64, bytecode, initramfs, kernels, modules, qemu, stdin
 NOT_PASSED = ("DBUS_", "XDG_", "SSH_", "TMUX", "STY", "SUDO_", "DISPLAY", "WAYLAND_", "XAUTHORITY", "MAIL",
               "NOTIFY_SOCKET", "LISTEN_", "INVOCATION_ID", "JOURNAL_STREAM", "SHLVL", "PWD", "OLDPWD", "_=")
 
+BOOT_TIMEOUT = 600  # seconds
 MAX_CONSOLE = 256 * 1024
 
 
@@ -148,7 +149,10 @@ class Machine:
         for name in ("console", "out", "err", "ctl"):
             self.selector.register(self.ends[name], selectors.EVENT_READ, partial(self._on_readable, name))
         stdin.Feeder(self.selector, self.ends["in"], stdin.is_passed(self.options.terminal))
+        boot_ends = time.monotonic() + BOOT_TIMEOUT
         while not self._all_here():
+            if not self.started and time.monotonic() > boot_ends:
+                raise LabError(f"the machine has not booted in {BOOT_TIMEOUT} s" + self._last_words())
             left = deadline - time.monotonic()
             if left <= 0:
                 say(f"timed out after {self.options.timeout:g} s; the machine is ended" + self._last_words())

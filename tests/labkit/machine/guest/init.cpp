@@ -168,6 +168,15 @@ void write_units() {
                "TasksMax=infinity\nLimitMEMLOCK=infinity\nDelegate=yes\nKillMode=process\n");
 }
 
+// The kernel's `maxcpus` leaves some offline.
+void start_processors() {
+    for (int cpu = 1;; ++cpu) {
+        const auto online = "/sys/devices/system/cpu/cpu" + std::to_string(cpu) + "/online";
+        if (access(online.c_str(), F_OK) != 0) return;
+        write_file(online, "1");
+    }
+}
+
 }  // namespace
 
 void enter_host_root(const Run& run) {
@@ -184,6 +193,7 @@ void enter_host_root(const Run& run) {
     if (chdir(kRoot.c_str()) != 0 || mount(".", "/", nullptr, MS_MOVE, nullptr) != 0 || chroot(".") != 0)
         fail(std::string("cannot change into the new root: ") + strerror(errno));
     if (chdir("/") != 0) fail("cannot enter the new root");
+    start_processors();
 }
 
 void become_systemd(const Run& run) {
