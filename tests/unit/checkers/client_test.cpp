@@ -193,6 +193,8 @@ void run_on_cpu(int cpu, pid_t pid, int policy) {
 TEST_F(ClientTest, AWorkerThatWaitsForTheProcessorIsNotEnded) {
     make({.silence = 1100ms});
     ASSERT_TRUE(eventually([this] { return ready_ == 1 && heartbeat_; }));
+    if (const sched_param none{}; sched_setscheduler(client_->pids().at(0), SCHED_IDLE, &none) != 0 && errno == EPERM)
+        GTEST_SKIP() << "changing the priority of another user's process needs CAP_SYS_NICE";
     std::atomic<bool> stop = false;
     const int cpu = sched_getcpu();
     std::thread others([&stop, cpu] {

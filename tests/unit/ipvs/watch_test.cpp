@@ -21,7 +21,7 @@ constexpr std::uint32_t kGroup = 1;
 int open_user_socket(std::uint32_t groups) {
     const int fd = ::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_USERSOCK);
     // More messages than are read in one turn, fewer than come.
-    if (!set_option(fd, SOL_SOCKET, SO_RCVBUFFORCE, 300 * 1024)) set_option(fd, SOL_SOCKET, SO_RCVBUF, 300 * 1024);
+    set_option(fd, SOL_SOCKET, SO_RCVBUFFORCE, 300 * 1024);
     sockaddr_nl address{};
     address.nl_family = AF_NETLINK;
     address.nl_groups = groups;
@@ -32,6 +32,10 @@ int open_user_socket(std::uint32_t groups) {
 class WatchTest : public ::testing::Test {
 protected:
     ~WatchTest() override { ::close(speaker_); }
+    void SetUp() override {
+        if (!set_option(speaker_, SOL_SOCKET, SO_RCVBUFFORCE, 4096))
+            GTEST_SKIP() << "a group of NETLINK_USERSOCK needs CAP_NET_ADMIN";
+    }
     void say() const {
         sockaddr_nl to{};
         to.nl_family = AF_NETLINK;
