@@ -96,7 +96,8 @@ from labkit.cluster import Cluster
 with Cluster(topology.dr()) as cluster:
     sleeper = cluster["d1"].start("sleeper", ["sleep", "1000"])
     print(cluster.prefix, sleeper.pid, flush=True)
-    time.sleep(1000)
+    while True:  # Python handles a signal that comes just before a sleep only after that sleep
+        time.sleep(0.1)
 """
 
 
