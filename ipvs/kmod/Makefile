@@ -14,6 +14,7 @@ KDIR ?= /lib/modules/$(KVER)/build
 BUILD ?= .
 HERE := $(abspath .)
 OUT := $(abspath $(BUILD))
+$(if $(word 3,$(HERE) $(OUT)),$(error Kbuild cannot take a path with a space: $(OUT)))
 PROBES := $(notdir $(basename $(wildcard compat/probes/*.c)))
 SOURCES := $(filter-out lvs_config.h %.mod.c,$(wildcard Kbuild *.[ch] */*.[ch] compat/probes/Kbuild compat/probes/*.c))
 ANSWERS := $(filter-out ANYTHING,$(PROBES))

@@ -53,12 +53,17 @@ def build(preset: str, *targets: str) -> None:
         _build(preset, targets)
 
 
+def _is_configured(folder: Path) -> bool:
+    """CMake remembers the path of the tree. A copy would build the original, and a container has another path than its host."""
+    return (folder / "build.ninja").exists() and f"CMAKE_HOME_DIRECTORY:INTERNAL={ROOT}\n" in (folder / "CMakeCache.txt").read_text()
+
+
 def _build(preset: str, targets: tuple) -> None:
     environment = dict(os.environ | SHARED_CACHE, NINJA_STATUS="[%f/%t] ",
                        GLIBC_TUNABLES="glibc.malloc.hugetlb=1")  # transparent huge pages make clang faster
-    if not (BUILD / preset / "build.ninja").exists():
+    if not _is_configured(BUILD / preset):
         say(f"configuring build/{preset}")
-        _run(["cmake", "--preset", preset, "-S", str(ROOT)], environment, preset)
+        _run(["cmake", "--fresh", "--preset", preset, "-S", str(ROOT)], environment, preset)
     say(f"building build/{preset}" + (f": {' '.join(targets)}" if targets else ""))
     ninja = ["ninja", "-C", str(BUILD / preset), "-j", str(host.compilers())]
     _run([*ninja, "build.ninja"], environment, preset)  # configures again, if need be: then the steps are known

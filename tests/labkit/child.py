@@ -25,6 +25,8 @@ def reading(command, **options):
     try:
         yield child
         child.wait()
+        if _is_over:
+            raise LabError("interrupted")
     finally:
         _running.discard(child)
         if child.poll() is None:

@@ -3,6 +3,7 @@
 
 import argparse
 import os
+import shlex
 import signal
 import subprocess
 import sys
@@ -26,7 +27,7 @@ Compilers and libraries are installed from Debian's packages on first use; kerne
 def main(arguments: list[str]) -> int:
     options = _parser().parse_args(arguments)
     if os.geteuid() != 0:
-        say(f"the lab needs root: sudo tests/lab {' '.join(arguments)}")
+        say(f"the lab needs root: sudo tests/lab {shlex.join(arguments)}")
         return LAB_FAILED
     signal.signal(signal.SIGTERM, _unwind)
     signal.signal(signal.SIGHUP, _unwind)

@@ -8,6 +8,7 @@ import re
 import shutil
 import subprocess
 import tempfile
+from contextlib import suppress
 from pathlib import Path
 
 from .paths import BUILD, CACHE
@@ -69,18 +70,31 @@ def _numbers(file: Path) -> list[int]:
 def check(disk: int) -> None:
     """Raises LabError unless there is enough memory, and the lab can write `disk` bytes to its build folder and its cache."""
     if memory() < MIN_MEMORY:
-        raise LabError(f"the lab needs {MIN_MEMORY // GIB} GiB of memory, and may use {memory() / GIB:.1f} here")
+        raise LabError(f"the lab needs {MIN_MEMORY // GIB} GiB of memory, and may use {memory() * 10 // GIB / 10} here")
     if any(CACHE.is_relative_to(folder) for folder in ("/usr", "/etc", "/var/lib", "/var/log")):
         raise LabError(f"the cache cannot be {CACHE}, because tests see a part of it on top of /usr, /etc, /var/lib and /var/log; "
                        "name another folder in LVSD_CACHE")
     for folder, advice in ((BUILD, "move the tree"), (CACHE, "name another folder in LVSD_CACHE")):
+        if unusable := re.search(r"[^\w/.+@-]", str(folder)):  # Kbuild and the options of mount(8) take paths unquoted
+            raise LabError(f"the path {folder} has the character {unusable[0]!r}, which the kernel's tools cannot take; {advice}")
         try:
-            folder.mkdir(parents=True, exist_ok=True)
+            _make(folder)
             tempfile.TemporaryFile(dir=folder).close()
         except OSError as error:
             raise LabError(f"cannot write to {folder}: {error.strerror}; {advice}") from None
+        if os.statvfs(folder).f_flag & os.ST_NOEXEC:
+            raise LabError(f"{folder} is mounted with noexec; {advice}")
         if (free := shutil.disk_usage(folder).free) < disk:
             raise LabError(f"the lab needs {disk / GIB:.0f} GiB of disk, and {folder} has {free / GIB:.1f}; make room, or {advice}")
+
+
+def _make(folder: Path) -> None:
+    """The owner of the tree gets the build folder, and can use CMake there without sudo."""
+    is_new = not folder.exists()
+    folder.mkdir(parents=True, exist_ok=True)
+    if is_new and folder == BUILD:
+        with suppress(OSError):  # a file system without owners
+            os.chown(folder, folder.parent.stat().st_uid, folder.parent.stat().st_gid)
 
 
 @functools.cache

@@ -116,12 +116,12 @@ def _write_identities() -> None:
 
 def _extend(file: str, entries: dict[str, str]) -> None:
     """The layer's file has the host's lines, and the entries whose names the host lacks."""
-    lines = Path("/", file).read_text().splitlines()
+    lines = _read(Path("/", file)).splitlines()
     known = {line.partition(":")[0] for line in lines}
     lines += [f"{name}:{rest}" for name, rest in entries.items() if name not in known]
     if _read(FILES / file).splitlines() != lines:  # a machine may be reading it
-        (FILES / file).write_text("\n".join(lines) + "\n")
+        (FILES / file).write_text("\n".join(lines) + "\n", errors="surrogateescape")
 
 
 def _read(file: Path) -> str:
-    return file.read_text() if file.exists() else ""
+    return file.read_text(errors="surrogateescape") if file.exists() else ""

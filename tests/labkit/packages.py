@@ -145,7 +145,7 @@ def ensure(*groups: str) -> None:
 def update() -> None:
     """Old lists name packages that the mirror no longer has. A source that fails may be one that the lab does not need."""
     try:
-        _apt_get("update")
+        _apt_get("--error-on=any", "update")
     except LabError as error:
         say(str(error))
 

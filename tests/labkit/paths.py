@@ -10,7 +10,7 @@ BUILD = ROOT / "build"
 LOGS = BUILD / "test-logs"
 
 # Kernels, initial RAM disks and compiled Python: everything that outlives one run and is not a build of this tree.
-CACHE = Path(os.environ.get("LVSD_CACHE", "/var/cache/lvsd-lab")).resolve()
+CACHE = Path(os.environ.get("LVSD_CACHE") or "/var/cache/lvsd-lab").resolve()
 
 
 def preset() -> str:

@@ -43,7 +43,7 @@ def _mirrors() -> dict[str, str]:
 def mirror() -> str:
     """Where this machine gets Debian's packages from."""
     if here() not in _mirrors():
-        raise LabError(f"apt's sources on this machine do not name a mirror that has {here()}; the lab needs one")
+        raise LabError(f"apt knows no mirror that has {here()}; check this machine's network and apt's sources")
     return _mirrors()[here()]
 
 
@@ -94,7 +94,7 @@ def _update(release: str, place: Path) -> None:
         (place / name).mkdir(parents=True, exist_ok=True)
     (place / "sources.list").write_text(sources(release.partition("-")[0]))
     say(f"reading what Debian's {release} has")
-    done = _run(place, "apt-get", "-q", "-q", "update")
+    done = _run(place, "apt-get", "-q", "-q", "--error-on=any", "update")
     if done.returncode != 0:
         raise LabError(f"apt-get could not read the package lists of {release}:\n{done.stdout}")
 

@@ -229,8 +229,9 @@ class CheckedStory(Story):
         # still overtake the record of a handshake, and that request is reset (ipvs/kmod/sync/README.md).
         if is_ours():
             failures = self.load.failures[:sum(trial.requests for trial in of_master)]
-            others = sum(not (failure.accepted and failure.why in ("reset", "send")) for failure in failures)
-            self._check("no request is refused or times out, whatever happens to the master", f"{others} did", others == 0)
+            others = [failure.why for failure in failures if not (failure.accepted and failure.why in ("reset", "send"))]
+            self._check("no request is refused or times out, whatever happens to the master",
+                        "; ".join([f"{len(others)} did", *sorted(set(others))]), not others)
         self.display.write("\nThe promises of lvsd:", BOLD)
         for check in self.checks:
             self.display.detail(f"{'kept' if check.good else 'FAILED'}: {check.what}", GREEN if check.good else RED)

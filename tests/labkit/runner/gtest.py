@@ -4,12 +4,12 @@ lean on each other. ctest gives every test a process of its own, which costs mos
 
 import json
 import re
-import subprocess
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from .. import host
+from ..child import reading
 from ..paths import LOGS
 
 FILTER = "--gtest_filter="
@@ -41,14 +41,11 @@ def run(tests: list[dict], add) -> None:
 def _run_one(program: str, names: dict[str, str], folder) -> list[tuple]:
     with tempfile.TemporaryDirectory() as place:
         report = Path(place) / "report.json"
-        command = [program, FILTER + ":".join(names), f"--gtest_output=json:{report}",
+        command = ["timeout", "--verbose", "--kill-after=10", LONGEST, program, FILTER + ":".join(names), f"--gtest_output=json:{report}",
                    "--gtest_also_run_disabled_tests", "--gtest_shuffle"]
-        try:
-            done = subprocess.run(command, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                                  stderr=subprocess.STDOUT, text=True, errors="replace", timeout=LONGEST)
-            output, status = done.stdout, done.returncode
-        except subprocess.TimeoutExpired as expired:
-            output, status = (expired.stdout or b"").decode(errors="replace"), f"after {LONGEST} s"
+        with reading(command, cwd=folder) as running:
+            output = running.stdout.read()
+        status = running.returncode
         cases = _cases(report)
     (LOGS / f"{Path(program).name}.log").write_text(output)
     out = [_judge(name, cases.pop(wanted, None), output, status) for wanted, name in names.items()]

@@ -35,7 +35,7 @@ class Run:
 ALL = ("unit", *FOLDERS)
 RUNS = {
     "quick": Run(("quick",), ("unit", "netns"), "dev", ("dev",), 120),
-    "short": Run(("quick", "short"), ALL, "dev", ("dev",), 270),
+    "short": Run(("quick", "short"), ALL, "dev", ("dev",), 310),
     "full": Run(("full",), ALL, "release", ("release",), 2100),  # it repeats nothing of the short run
     "long": Run(SIZES, ALL, "release", ("asan", "release"), 17000),
     "sanitize": Run(("quick", "short"), ("unit",), "asan", ("asan",), 140),

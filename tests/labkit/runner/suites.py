@@ -168,7 +168,7 @@ class Watchdog:
 
 def environment() -> dict[str, str]:
     path = f"{bin_dir()}:/usr/sbin:/usr/bin:/sbin:/bin:{os.environ.get('PATH', '')}"
-    return dict(os.environ, PYTHONPATH=str(TESTS), PATH=path)
+    return dict(os.environ, PYTHONPATH=str(TESTS), PATH=path, TMPDIR="/tmp")  # other users may not enter root's own TMPDIR
 
 
 def collect(suite: str, files: list[Path], tally) -> dict[Path, dict[str, str]]:

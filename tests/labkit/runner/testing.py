@@ -178,6 +178,8 @@ class _Run:
     def _run_job(self, job: Job) -> None:
         # A machine takes a high priority unless it is started with nice(1). It would starve the tests beside it.
         prefix = {"beside": [*GIVES_WAY], "short": ["nice", "-n", "1"]}.get(job.lane, [])
+        if (job.machine or job.suite == "netns") and "long" not in job.sizes:  # these download nothing, and reach no HTTP proxy
+            prefix += ["env", "no_proxy=*"]
         if job.machine:
             timeout = sum(plan.needs_of(file).get("timeout", TIMEOUT) for file in job.tests)
             prefix += [TESTS / "lab", "run", *plan.machine_options(job.machine), "--timeout", timeout, "--"]

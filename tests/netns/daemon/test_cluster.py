@@ -4,6 +4,7 @@
 import contextlib
 import os
 import re
+import shutil
 import signal
 import socket
 import ssl
@@ -214,7 +215,8 @@ def test_the_link_listens_on_no_virtual_address(rig):
 def test_only_root_gets_a_token(rig):
     first = Member(rig.cluster["d1"], "").start()
     first.socket.parent.chmod(0o755)
-    done = subprocess.run(["lvsctl", "--socket", first.socket.name, "cluster", "init"], cwd=first.socket.parent, user="nobody",
+    shutil.copy(shutil.which("lvsctl"), first.socket.parent)  # the tree may be in a private folder
+    done = subprocess.run(["./lvsctl", "--socket", first.socket.name, "cluster", "init"], cwd=first.socket.parent, user="nobody",
                           capture_output=True, text=True, check=False)
     assert done.returncode == 1 and "Only root" in done.stderr and not (first.state / "cluster.key").exists()
 

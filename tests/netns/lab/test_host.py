@@ -2,14 +2,15 @@
 """The lab on the machines and in the containers where people start it."""
 
 import os
+import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
 
-from labkit import host, packages, releases
+from labkit import build, host, packages, releases
 from labkit.machine import kernels, qemu, vm
-from labkit.paths import TESTS
+from labkit.paths import ROOT, TESTS
 from labkit.runner import coverage
 from labkit.say import LabError
 
@@ -33,9 +34,11 @@ def test_another_distribution_gets_the_line_for_a_container(tmp_path, system):
 @pytest.mark.parametrize("command, change, reason", [
     ("demo", "mount -t tmpfs -o size=100m small $PWD; export LVSD_CACHE=$PWD", "GiB of disk"),
     ("demo", "mount -t tmpfs -o ro closed $PWD; export LVSD_CACHE=$PWD", "Read-only file system; name another folder"),
+    ("demo", "mount -t tmpfs -o noexec data $PWD; export LVSD_CACHE=$PWD", "noexec; name another folder"),
+    ("demo", 'export LVSD_CACHE="$PWD/a b"', "has the character ' '"),
     ("test", "echo 'MemTotal: 1048576 kB' > little; mount --bind little /proc/meminfo", "3 GiB of memory, and may use 1.0")],
-    ids=["disk", "read-only", "memory"])
-def test_a_host_that_is_too_small_is_told_first(tmp_path, command, change, reason):
+    ids=["disk", "read-only", "noexec", "space", "memory"])
+def test_a_host_that_does_not_fit_is_told_first(tmp_path, command, change, reason):
     assert reason in lab_after(change, tmp_path, command).splitlines()[0]
 
 
@@ -64,6 +67,27 @@ def test_a_missing_capability_is_the_reason_to_skip(capability):
     assert host.why_no_namespaces() == ""
 
 
+def test_the_build_of_the_module_refuses_a_space_and_spares_the_file_before_it(tmp_path):
+    (tmp_path / "my").write_text("precious")
+    done = subprocess.run(["make", "-C", ROOT / "ipvs/kmod", "-n", f"BUILD={tmp_path}/my {tmp_path}/tree"], text=True, capture_output=True)
+    assert done.returncode != 0 and "a path with a space" in done.stderr
+    assert (tmp_path / "my").read_text() == "precious"
+
+
+def test_a_copied_tree_builds_itself_and_not_the_original(tmp_path, monkeypatch):
+    def built(tree: Path) -> str:
+        monkeypatch.setattr(build, "ROOT", tree)
+        monkeypatch.setattr(build, "BUILD", tree / "build")
+        build._build("release", ())
+        return (tree / "build/release/source").read_text()
+
+    (first := tmp_path / "first").mkdir()
+    shutil.copy(ROOT / "CMakePresets.json", first)
+    (first / "CMakeLists.txt").write_text("project(toy NONE)\nfile(WRITE ${CMAKE_BINARY_DIR}/source ${CMAKE_SOURCE_DIR})")
+    assert built(first) == str(first)
+    assert built(shutil.copytree(first, tmp_path / "second")) == str(tmp_path / "second")
+
+
 def test_an_upgrade_is_told_from_a_new_package():
     said = ("Inst systemd [252.36-1] (252.39-1 Debian:12/oldstable [amd64]) []\n"
             "Inst libsystemd-dev (252.39-1 Debian:12/oldstable [amd64])\nConf systemd (252.39-1 Debian:12/oldstable [amd64])\n")
@@ -74,7 +98,7 @@ def test_a_host_needs_a_mirror_but_no_security_updates(monkeypatch):
     monkeypatch.setattr(releases, "_mirrors", lambda: {releases.here(): "http://mirror.example/"})
     assert releases.sources("bookworm").split()[2:] == ["http://mirror.example/", "bookworm", "main"]
     monkeypatch.setattr(releases, "_mirrors", dict)
-    with pytest.raises(LabError, match="do not name a mirror"):
+    with pytest.raises(LabError, match="knows no mirror"):
         releases.sources("bookworm")
 
 
