@@ -202,7 +202,7 @@ public:
 constexpr std::array kShow{
     CommandRow{"status", "show the directors, the alerts, and the services", make_command<Status>},
     CommandRow{"services", "list the virtual services", make_command<Services>},
-    CommandRow{"servers", "list the real servers", make_command<Servers>},
+    CommandRow{"servers", "list the servers", make_command<Servers>},
     CommandRow{"routers", "list the virtual routers", make_command<Routers>},
     CommandRow{"checks", "list the health checks", make_command<Checks>},
     CommandRow{"certificates", "list the certificates with their expiry and origin", make_command<Certificates>},

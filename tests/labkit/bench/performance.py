@@ -33,8 +33,8 @@ KERNEL_ROWS = {
     "a packet in two seconds, default settings/udp4": "packet: a quiet flow, NAT", "new NAT/udp4": "packet: the first of a flow, NAT",
 }
 # The rows of the summary, which the README has, too.
-HEADLINES = {SHORT: "instructions for a whole short TCP connection, NAT, without the driver",
-             VISIT: "µs of processor time for a whole HTTPS visit, X25519", IDLE: "KB for an idle HTTP/2 connection"}
+HEADLINES = {f"{SHORT}/virtio": "instructions for a whole short TCP connection through NAT",
+             VISIT: "µs of processor time for a whole HTTPS visit", IDLE: "KB for an idle HTTP/2 connection"}
 BENCHMARKS = ("kernel", "layer7", "soak")
 
 
@@ -88,7 +88,7 @@ class Result:
 
 
 def results(known: dict) -> dict[str, Result]:
-    return ({name: Result(title, "instructions", row["ours"], row["stock"], row["ours/stock"])
+    return ({name: Result(title, "instructions", row["ours"], row["stock"], row["ours"] / row["stock"])
              for name, title in KERNEL_ROWS.items() if (row := known["kernel"].get(name))} |
             {name: Result(row["workload"], row["unit"], *worst_pair(row), row["ratio"]) for name, row in known["layer7"].items()})
 
@@ -125,8 +125,8 @@ def page(known: dict) -> str:
     def proxy(*prefixes: str) -> str:
         rows = [row for prefix in prefixes for name, row in known["layer7"].items() if name.startswith(prefix)]
         columns = [column for column in PROXIES if any(row[column] != "-" for row in rows)]
-        return _table(["", "unit", *columns, "ratio"],
-                      ([row["workload"].removeprefix("whole: "), row["unit"], *(row[column] for column in columns), _ratio(row["ratio"])] for row in rows))
+        return _table(["", "ratio", "unit", *columns],
+                      ([row["workload"].removeprefix("whole: "), _ratio(row["ratio"]), row["unit"], *(row[column] for column in columns)] for row in rows))
 
     def total(*prefixes: str) -> int:
         return sum(row["found"] for name, row in soak.items() if name.startswith(prefixes))

@@ -2,7 +2,7 @@
 """The steps of a guide. A comment in each code block says where it belongs, for readers and for the tests:
 
     # /etc/lvsd/lvsd.toml on d1       the rest of the block is this file
-    # Part of /etc/lvsd/lvsd.toml     an excerpt, which is no step
+    # Part of FILE on d1              an excerpt, which is no step
     # On d1 and d2: any remark        commands, up to the next such line
     # On a client, after a moment     commands that are repeated until they succeed
 
