@@ -84,8 +84,8 @@ def test_a_log_that_blocks_delays_no_client_and_counts_its_losses(cluster):
     cluster["d1"].start("lvsd", ["sh", "-c", f"exec taskset -c {min(os.sched_getaffinity(0))} lvsd --config {director.config} "
                                              f"--socket {director.socket} --state-dir {director.state} 2>{os.ttyname(terminal)}"])
     wait_for(lambda: get(cluster, "a").startswith("301 "), 30, "the service answers")
-    seen, count = bytearray(), 20000
-    assert curl(cluster, f"http://{VIP}/{'long' * 200}[1-{count}]").stdout.count("301 ") == count
+    seen, count = bytearray(), 3000  # long lines, twice the buffer; on a busy host each request waits for the scheduler
+    assert curl(cluster, f"http://{VIP}/{'long' * 1500}[1-{count}]").stdout.count("301 ") == count
     wait_for(lambda: "lines were dropped" in director.screen(), 20, "an alert counts the lines")
 
     def lines():
