@@ -105,7 +105,7 @@ TEST_F(DbusHostile, ARequestWithoutAuthenticationIsDisconnected) {
 // Some libraries name their user in the authentication, and that need not be the user of lvsd.
 TEST_F(DbusHostile, AClientMayNameAnotherUserThanOurs) {
     const auto fd = connect_raw();
-    send_text(fd, hello(::getuid() + 1));
+    send_text(fd, hello(::getuid() == 1000 ? 1001 : 1000));
     std::string answer(3, ' ');
     ASSERT_TRUE(until([&] { return ::recv(fd.get(), answer.data(), answer.size(), MSG_DONTWAIT) > 0; }));
     EXPECT_EQ(answer, "OK ");

@@ -11,6 +11,7 @@
 #include <cstring>
 
 #include "lvsd/firewall/io/nftables.hpp"
+#include "lvsd/runtime/runtime.hpp"
 #include "tests/unit/rights.hpp"
 
 namespace lvs::firewall {
@@ -67,7 +68,6 @@ TEST_F(Firewall, NamesTheRuleAndItsEffect) {
              {"limit rate over 5/second drop", "can limit"},
              {"quota over 5 mbytes drop", "can limit"},
              {"ct count over 5 drop", "can limit"},
-             {"ip dscp set 5", "can change"},
              {"meta mark set 1", "can change"},
              {"ct mark set 1", "can change"},
              {"meta nftrace set 1", "can change"},
@@ -91,6 +91,13 @@ TEST_F(Firewall, NamesTheRuleAndItsEffect) {
         chain("input", rule);
         EXPECT_THAT(obstacle(), HasSubstr(words)) << rule;
     }
+}
+
+TEST_F(Firewall, NamesARuleThatRewritesAHeader) {
+    if (!read_file("/proc/self/uid_map").value_or("").contains("4294967295"))
+        GTEST_SKIP() << "the kernel may refuse such a rule in a user namespace";
+    chain("input", "ip dscp set 5");
+    EXPECT_THAT(obstacle(), HasSubstr("can change"));
 }
 
 TEST_F(Firewall, IgnoresEffectsThatThePacketsCannotReach) {
