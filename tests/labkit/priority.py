@@ -52,13 +52,10 @@ def kept():
 @contextmanager
 def real_time():
     """This thread runs before all ordinary processes, where the host allows that."""
-    scheduler = os.sched_getscheduler(0)
-    with suppress(PermissionError):
-        os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
-    try:
+    with kept():
+        with suppress(PermissionError):
+            os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
         yield
-    finally:
-        os.sched_setscheduler(0, scheduler, os.sched_param(0))
 
 
 @contextmanager
