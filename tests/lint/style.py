@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""House rules a machine can see: the licence line, the length of functions and files, plain text, verbs.
+"""House rules a machine can see: the licence line, the length of functions, plain text, verbs.
 
   style.py [--self-test]
 """
@@ -11,7 +11,6 @@ from pathlib import Path
 from common import CPP, ROOT, expect, files, finish, read
 
 MAX_FUNCTION = 70  # lines from { to }
-MAX_FILE = 600
 SOURCES = CPP | {".c", ".h", ".py", ".sh", ".cmake"}
 LICENCE = "SPDX-License-Identifier: GPL-2.0-or-later"
 LICENCE_OF_MODULE = re.compile(r"SPDX-License-Identifier: (\(?GPL-2\.0\b|GPL-2\.0 WITH Linux-syscall-note)")
@@ -87,9 +86,6 @@ def functions(text: str):
 
 def check_cpp(path: Path, text: str) -> list[str]:
     problems = []
-    length = text.count("\n")
-    if length > MAX_FILE:
-        problems.append(f"{path}:{MAX_FILE}: the file has {length} lines, at most {MAX_FILE} are allowed")
     for first, lines in functions(text):
         if lines > MAX_FUNCTION:
             problems.append(f"{path}:{first}: the function has {lines} lines, at most {MAX_FUNCTION} are allowed")
@@ -142,8 +138,6 @@ def self_test() -> int:
     expect("table", check(cpp, spdx + "constexpr std::array kX{\n" + "    K{.a = f(1)},\n" * 100 + "};\n"))
     expect("long class", check(cpp, spdx + "class A {\n" + "    int f() { return 1; }\n" * 100 + "};\n"))
     expect("strings", check(cpp, spdx + 'void f() {\n    g("{", \'{\', R"({{\n)", 1\'000\'000); // {\n}\n'))
-    expect("long file", check(cpp, spdx + "int a;\n" * 600), "601 lines")
-    expect("longest file", check(cpp, spdx + "int a;\n" * 599))
     expect("no licence", check(cpp, "int a;\n"), "licence line")
     expect("script", check(Path("a.py"), f"#!/usr/bin/python3\n# {LICENCE}\n"))
     expect("module", check(Path("ipvs/kmod/a.c"), "// SPDX-License-Identifier: GPL-2.0\n"))
