@@ -13,9 +13,12 @@ endforeach()
 
 find_package(CLI11 REQUIRED)
 add_executable(lvsd main.cpp)
-target_link_libraries(lvsd PRIVATE lvs_director_io lvs_import CLI11::CLI11)
-target_compile_definitions(lvsd PRIVATE LVSD_LIBEXECDIR="${LVSD_LIBEXECDIR}")
+target_link_libraries(lvsd PRIVATE lvs_director_io CLI11::CLI11)
+target_compile_definitions(lvsd PRIVATE LVSD_LIBEXECDIR="${LVSD_LIBEXECDIR}" LVSD_BINDIR="${CMAKE_INSTALL_FULL_BINDIR}")
 install(TARGETS lvsd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 
+# The programs of a running director. The demo builds only these.
+add_custom_target(lvsd-director DEPENDS lvsd lvsctl lvsd-checker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link lvsd-acme)
 # The targets that the lab and a package need; no tests.
-add_custom_target(lvsd-all DEPENDS lvsd lvsctl lvsd-checker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link lvsd-acme)
+add_custom_target(lvsd-all)
+add_dependencies(lvsd-all lvsd-director lvsd-import)

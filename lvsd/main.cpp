@@ -8,7 +8,9 @@
 
 #include <CLI/CLI.hpp>
 #include <array>
+#include <cerrno>
 #include <cstdio>
+#include <cstring>
 #include <filesystem>
 
 #include "checkers/checkers.hpp"
@@ -17,15 +19,14 @@
 #include "lvsd/config/config.hpp"
 #include "lvsd/dbus/io/dbus.hpp"
 #include "lvsd/director/io/run.hpp"
-#include "lvsd/import/import.hpp"
+#include "lvsd/runtime/exec_words.hpp"
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/state/state.hpp"
 #include "lvsd/warden/io/process.hpp"
 
 namespace {
 
-constexpr int kUsage = 2;        // the exit status for a wrong command line, the same as lvsctl's
-constexpr int kNeedsReview = 2;  // the exit status of --import
+constexpr int kUsage = 2;  // the exit status for a wrong command line, the same as lvsctl's
 
 struct Arguments {
     lvs::director::Options options;
@@ -44,13 +45,13 @@ struct Arguments {
     std::string log_level = "info";
 };
 
-// Finds a helper such as lvsd-checker: beside lvsd in a build tree, in libexec once installed.
-std::string find_program(const std::string& name) {
+// Finds a helper such as lvsd-checker: beside lvsd in a build tree, in `folder` once installed.
+std::string find_program(const std::string& name, const std::string& folder = LVSD_LIBEXECDIR) {
     std::error_code error;
     const auto self = std::filesystem::read_symlink("/proc/self/exe", error);
     const auto sibling = self.parent_path() / name;
     if (!error && std::filesystem::exists(sibling, error)) return sibling;
-    return LVSD_LIBEXECDIR "/" + name;
+    return folder + "/" + name;
 }
 
 std::string node_name() {
@@ -153,24 +154,20 @@ int print_interface(const std::string& name) {
     return xml.empty() ? 1 : 0;
 }
 
-// Exits with 2 if the imported configuration behaves differently from the original.
-int import_foreign(const Arguments& arguments) {
-    const auto host = node_name();
-    const auto imported = lvs::import_from::import_files(
-        arguments.import, lvs::checkers::kinds(),
-        arguments.import_host.empty() ? host.substr(0, host.find('.')) : arguments.import_host);
-    if (!imported) {
-        fmt::print(stderr, "lvsd: {}\n", to_string(imported.error()));
-        return 1;
-    }
-    fmt::print("{}", imported->toml);
-    for (const auto& remark : imported->remarks)
-        if (remark.matters) fmt::print(stderr, "{}\n", to_string(remark));
-    return imported->needs_review() ? kNeedsReview : 0;
+// Returns only if lvsd-import cannot be started.
+int become_importer(const Arguments& arguments) {
+    std::vector<std::string> words{find_program("lvsd-import", LVSD_BINDIR)};
+    if (!arguments.import_host.empty()) words.push_back("--host=" + arguments.import_host);
+    words.emplace_back("--");
+    words.insert(words.end(), arguments.import.begin(), arguments.import.end());
+    const auto argv = lvs::exec_words(words);
+    ::execv(argv.front(), argv.data());
+    fmt::print(stderr, "lvsd: cannot run {}: {}\n", words.front(), std::strerror(errno));
+    return 1;
 }
 
 int run(const Arguments& arguments) {
-    if (!arguments.import.empty()) return import_foreign(arguments);
+    if (!arguments.import.empty()) return become_importer(arguments);
     if (arguments.print_schema) {
         fmt::print("{}\n", lvs::config::json_schema(lvs::checkers::kinds()));
         return 0;

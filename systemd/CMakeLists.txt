@@ -75,6 +75,7 @@ install(FILES ${PROJECT_SOURCE_DIR}/etc/polkit-1/lvsd.rules DESTINATION ${LVSD_S
 lvs_manual(${CMAKE_CURRENT_BINARY_DIR}/lvsd.toml.5)
 lvs_manual(${PROJECT_SOURCE_DIR}/etc/man/lvsctl.1)
 lvs_manual(${PROJECT_SOURCE_DIR}/etc/man/lvsd.8)
+lvs_manual(${PROJECT_SOURCE_DIR}/etc/man/lvsd-import.1)
 install(FILES ${PROJECT_SOURCE_DIR}/etc/lvsd.toml ${PROJECT_SOURCE_DIR}/etc/examples/pre-commit-config.yaml
     ${PROJECT_SOURCE_DIR}/etc/examples/announce-bird.conf ${PROJECT_SOURCE_DIR}/etc/examples/announce-frr.conf
     ${PROJECT_SOURCE_DIR}/etc/examples/announce-router.conf ${PROJECT_SOURCE_DIR}/etc/examples/announce-exabgp.conf

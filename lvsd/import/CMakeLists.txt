@@ -4,3 +4,8 @@ lvs_library(lvs_import import.cpp io/files.cpp text.cpp draft.cpp statement.cpp 
     haproxy/acl.cpp haproxy/read.cpp haproxy/request_set.cpp haproxy/routes.cpp haproxy/rules.cpp haproxy/servers.cpp
     haproxy/services.cpp haproxy/mail.cpp haproxy/harmless.cpp)
 target_link_libraries(lvs_import PUBLIC lvs_config)
+
+add_executable(lvsd-import io/main.cpp)
+target_link_libraries(lvsd-import PRIVATE lvs_import lvs_checkers)
+lvs_use_pch(lvsd-import)
+install(TARGETS lvsd-import RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

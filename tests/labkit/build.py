@@ -40,8 +40,8 @@ def is_built(preset: str) -> bool:
 
 
 def ensure_runnable() -> None:
-    """The programs that `lab run` puts in PATH. Builds only when there is nothing: starting must stay fast."""
-    if not (bin_dir() / "lvsd").exists():
+    """The programs that `lab run` puts in PATH. Builds only when one is missing: starting must stay fast."""
+    if not all((bin_dir() / name).exists() for name in ("lvsd", "lvsd-import")):  # the demo builds no importer
         build(paths.preset(), *WHAT_RUNS)
 
 

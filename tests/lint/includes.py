@@ -31,7 +31,7 @@ MAY_INCLUDE = {
     "vrrp": set(),
     "ipvs": set(),
     "acme": {"proxy"},
-    "import": {"config"},
+    "import": {"checkers", "config"},
     "checkers": {"runner"},
     "engine": {"config", "ipvs"},
     "metrics": {"state"},
@@ -43,7 +43,7 @@ MAY_INCLUDE = {
     "warden": {"announce", "checkers", "config", "ipvs", "runner", "vrrp"},
 }
 MAY_INCLUDE["director"] = set(MAY_INCLUDE) - {"ctl", "import"}
-MAY_INCLUDE["main.cpp"] = set(MAY_INCLUDE) - {"ctl"}
+MAY_INCLUDE["main.cpp"] = set(MAY_INCLUDE) - {"ctl", "import"}
 ALL_IO = {"runtime", "ctl", "main.cpp"}  # parts without pure code, and so without an io/
 MODULE = "ipvs/kmod/"  # has a lint of its own; every part may include its uapi/
 

@@ -39,7 +39,7 @@ def run(kernel: str, ipvs: str, forward: str | None, icount: bool, keep: bool, c
         layer.ensure("ipvs", "demo", *(["demo-peers"] if compare else []))
         vm.prepare(kernel, ipvs)
 
-    side_by_side(lambda: build.build(preset, *build.WHAT_RUNS), prepare)
+    side_by_side(lambda: build.build(preset, "lvsd-director", "lab-load"), prepare)
     say(f"booting the cluster in a virtual machine (Linux {kernel}, {ipvs} IPVS)")
     options = vm.Options(kernel=kernel, ipvs=ipvs, terminal=terminal, icount=icount, timeout=TIMEOUT if not keep else 1e8,
                          shared=[picture.resolve().parent] if picture else [])

@@ -219,7 +219,7 @@ def test_dashboard_and_alerts_use_what_there_is(make_cluster):
 def test_manuals_are_sound(node):
     page = node.directory / "lvsd.toml.5"
     page.write_text(node.run(["lvsd", "--print-manual"]).stdout)
-    for path in (page, ROOT / "etc/man/lvsctl.1", ROOT / "etc/man/lvsd.8"):
+    for path in (page, ROOT / "etc/man/lvsctl.1", ROOT / "etc/man/lvsd.8", ROOT / "etc/man/lvsd-import.1"):
         done = subprocess.run(["mandoc", "-T", "lint", "-W", "warning", path], capture_output=True, text=True)
         assert done.stdout == "", done.stdout
         text = subprocess.run(["mandoc", "-T", "utf8", path], capture_output=True, text=True, check=True).stdout
