@@ -23,8 +23,8 @@ from .say import LabError, say, tail
 GROUPS = {
     "build": (  # lvsd, lvsctl and the lab's tools
         "g++", "cmake", "make", "python3", "ninja-build", "ccache", "pkg-config", "libnl-3-dev", "libnl-route-3-dev",
-        "libnl-genl-3-dev", "libboost1.81-dev", "libboost-json1.81-dev", "libtomlplusplus-dev", "libsystemd-dev",
-        "libssl-dev", "libfmt-dev", "libcli11-dev", "libgtest-dev", "libgmock-dev", "libcap-dev", "libseccomp-dev",
+        "libboost1.81-dev", "libboost-json1.81-dev", "libtomlplusplus-dev", "libsystemd-dev",
+        "libssl-dev", "libfmt-dev", "libcli11-dev", "libgtest-dev", "libgmock-dev", "libseccomp-dev",
         "libnghttp2-dev", "libpcre2-dev", "libncurses-dev", "libc-ares-dev",
     ),
     "clang": ("clang-19", "lld-19"),
