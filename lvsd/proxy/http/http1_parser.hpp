@@ -6,7 +6,7 @@
 // folded lines, a bare CR or LF, and chunk sizes with signs, spaces or more than 16 digits; message.hpp checks the rest.
 // In a response it accepts a bare LF, folded lines and stray white space, and then marks the connection as not reusable.
 //
-// Debian 12 and 13 have no parser in common that refuses all of this: llhttp is in neither, http-parser (12) has no
+// Debian 12 and 13 have no parser in common that refuses all of this: llhttp is only in 13, http-parser has no
 // maintainer any more, and Boost.Beast joins folded lines. So lvsd has its own parser, with a fuzz target.
 //
 // Pure.
