@@ -127,6 +127,35 @@ private:
     std::map<std::tuple<std::string_view, bool, bool>, Outcome> known_;
 };
 
+struct BaseChain {
+    std::string_view family, table_name, name;  // as nft(8) writes them
+    const Table& table;
+    const Chain& chain;
+
+    [[nodiscard]] Outcome follow(const Packet& packet) const {
+        return Walk(table, packet).follow(name, {.passes = !chain.drops, .ends = chain.drops});
+    }
+};
+
+std::vector<BaseChain> chains_at(const Ruleset& ruleset, std::uint32_t hook, Family family) {
+    const std::uint8_t number = family == Family::ipv4 ? NFPROTO_IPV4 : NFPROTO_IPV6;
+    const auto* word = family == Family::ipv4 ? "ip" : "ip6";
+    std::vector<BaseChain> out;
+    for (const auto& [key, table] : ruleset.tables) {
+        const bool is_inet = key.first == NFPROTO_INET;
+        if (table.is_dormant || (!is_inet && key.first != number)) continue;
+        for (const auto& [name, chain] : table.chains)
+            if (chain.hook == hook) out.push_back({is_inet ? "inet" : word, key.second, name, table, chain});
+    }
+    return out;
+}
+
+std::string printable(std::string text) {
+    for (auto& letter : text)
+        if (letter < ' ' || letter > '~') letter = '?';
+    return text;
+}
+
 // ---- the way of the packets -------------------------------------------------------------------------------
 
 // Priorities of hooks: those of conntrack, and those of our module (ipvs/kmod/packet/nf_hooks.c).
@@ -229,44 +258,33 @@ std::uint32_t states_of(const Path& path, Tracking tracking) {
 
 // ---- the judgement ----------------------------------------------------------------------------------------
 
-Culprit obstacle_in(const Table& table, const std::string& name, const Chain& chain, const Passage& passage) {
-    const auto walk = [&](const Packet& packet) {
-        return Walk(table, packet).follow(name, {.passes = !chain.drops, .ends = chain.drops});
-    };
+Culprit obstacle_in(const BaseChain& base, const Passage& passage) {
+    const auto& chain = base.chain;
     if (!chain.is_nat)
         return chain.priority < passage.first || chain.priority > passage.last ? Culprit{}
-                                                                               : walk(passage.packet).obstacle;
+                                                                               : base.follow(passage.packet).obstacle;
     // A chain for NAT sees the first packet of an entry. The module notices by itself which flows it translates.
     const bool sees_all = passage.hook == NF_INET_PRE_ROUTING && (passage.packet.states & kNew) != 0;
     if (!sees_all) return {};
-    const auto outcome = walk(passage.packet);
+    const auto outcome = base.follow(passage.packet);
     return outcome.passes ? outcome.obstacle : outcome.translation;
 }
 
-std::string describe(std::uint8_t family, const std::string& table, const Culprit& culprit) {
+std::string describe(const BaseChain& base, const Culprit& culprit) {
     const auto what = culprit.unknown.empty()
                           ? fmt::format("a rule of the firewall can {}", culprit.effect)
                           : fmt::format("lvsd does not know `{}` in a rule of the firewall", culprit.unknown);
-    const auto* word = family == NFPROTO_INET ? "inet" : family == NFPROTO_IPV4 ? "ip" : "ip6";
-    auto out =
-        fmt::format("{}: table {} {}, chain {}, handle {}", what, word, table, culprit.chain, culprit.rule->handle);
-    std::ranges::replace_if(
-        out, [](char letter) { return letter < ' ' || letter > '~'; }, '?');
-    return out;
+    return printable(fmt::format("{}: table {} {}, chain {}, handle {}", what, base.family, base.table_name,
+                                 culprit.chain, culprit.rule->handle));
 }
 
 Judgement judge_passage(const Ruleset& ruleset, const Passage& passage) {
     if (ruleset.legacy_nat.contains(passage.packet.family)) return {"iptables-legacy has the table nat"};
-    const std::uint8_t family = passage.packet.family == Family::ipv4 ? NFPROTO_IPV4 : NFPROTO_IPV6;
     Judgement out;
-    for (const auto& [key, table] : ruleset.tables) {
-        if (table.is_dormant || (key.first != NFPROTO_INET && key.first != family)) continue;
-        for (const auto& [name, chain] : table.chains) {
-            if (chain.hook != passage.hook) continue;
-            const auto culprit = obstacle_in(table, name, chain, passage);
-            if (culprit.rule != nullptr) return {describe(key.first, key.second, culprit)};
-            out.skips_counters |= table.is_iptables;
-        }
+    for (const auto& base : chains_at(ruleset, passage.hook, passage.packet.family)) {
+        const auto culprit = obstacle_in(base, passage);
+        if (culprit.rule != nullptr) return {describe(base, culprit)};
+        out.skips_counters |= base.table.is_iptables;
     }
     return out;
 }
@@ -285,6 +303,26 @@ Judgement judge_clients(const Ruleset& ruleset, Tracking tracking, const Path& p
 }
 
 }  // namespace
+
+std::optional<std::string> dropping_chain(const Ruleset& ruleset, const Arrival& arrival) {
+    const auto first_states = ruleset.has_notrack ? kNew | kUntracked : kNew;
+    const Packet packet{.family = arrival.family,
+                        .protocol = arrival.protocol,
+                        .destination = {arrival.destination, arrival.port},
+                        .states = arrival.is_invalid ? kInvalid : first_states,
+                        .is_syn = !arrival.is_invalid,
+                        .may_have_mark = true,
+                        .interface = arrival.interface,
+                        .interface_index = arrival.interface_index};
+    if (!arrival.is_invalid)  // NAT needs an entry of conntrack
+        for (const auto& base : chains_at(ruleset, NF_INET_PRE_ROUTING, packet.family))
+            if (base.chain.is_nat && base.follow(packet).translation.rule != nullptr) return std::nullopt;
+    const auto hook = arrival.is_forwarded ? NF_INET_FORWARD : NF_INET_LOCAL_IN;
+    for (const auto& base : chains_at(ruleset, hook, packet.family))
+        if (!base.chain.is_nat && !base.follow(packet).passes)
+            return printable(fmt::format("{} {} {}", base.family, base.table_name, base.name));
+    return std::nullopt;
+}
 
 std::vector<Path> paths_of(const ipvs::Table& table, const ipvs::Owned& owned) {
     std::vector<Path> out;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvs_firewall: decides whether the established packets of a server may skip the firewall on the fast path of our module.
+// lvs_firewall: evaluates the rules of nftables. dropping_chain() finds packets that they drop, for `lvsd --check`. judge()
+// decides whether the established packets of a server may skip them on the fast path of our module.
 //
 // The module lets a flow skip the rules for a second after one of its packets has passed them. So a rule matters only if
 // a flow that the firewall accepts can reach it. Such a rule is an obstacle if it counts, limits, logs or changes the
@@ -15,6 +16,7 @@
 #include <compare>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +25,21 @@
 namespace lvs::firewall {
 
 struct Ruleset;
+
+// A packet from another host that belongs to no tracked connection. Its source is unknown.
+struct Arrival {
+    Family family = Family::ipv4;
+    std::uint8_t protocol = 0;  // IPPROTO_*
+    std::uint16_t port = 0;     // its destination; 0: unknown
+    std::optional<IpAddress> destination{};
+    std::string interface {};           // empty: any except lo
+    std::uint32_t interface_index = 0;  // 0: unknown
+    bool is_invalid = false;            // its conntrack state; false: "new", and with TCP it is a SYN
+    bool is_forwarded = false;          // it passes the hook "forward" instead of "input"
+};
+// The base chain that surely drops the packet, as nft(8) names it: "inet filter input". Nothing: the packet can pass, NAT
+// can redirect it, or it can reach an expression that lvsd does not know.
+[[nodiscard]] std::optional<std::string> dropping_chain(const Ruleset& ruleset, const Arrival& arrival);
 
 // The sysctls that decide the conntrack state of the packets.
 struct Tracking {

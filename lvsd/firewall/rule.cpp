@@ -162,9 +162,15 @@ private:
         return packet_.protocol == 0 || protocol == packet_.protocol;
     }
 
-    // The fast path never comes from the loopback device or leads to it.
+    // A packet never comes from the loopback device or leads to it.
     [[nodiscard]] Value meta_value(std::uint32_t key) const {
         const bool is_v4 = packet_.family == Family::ipv4;
+        if (key == NFT_META_IIF && packet_.interface_index != 0) return Value::of_host(packet_.interface_index);
+        if (key == NFT_META_IIFNAME && !packet_.interface.empty()) {
+            Bytes name(kRegister);
+            std::ranges::copy(packet_.interface.substr(0, kRegister), name.begin());
+            return Value::of(name);
+        }
         switch (key) {
             case NFT_META_NFPROTO:
                 return Value::of(Bytes{is_v4 ? std::uint8_t{NFPROTO_IPV4} : std::uint8_t{NFPROTO_IPV6}});
@@ -173,7 +179,7 @@ private:
             case NFT_META_L4PROTO:
                 return packet_.protocol_value();
             case NFT_META_MARK:
-                return Value::of_host(0);
+                return packet_.may_have_mark ? Value::by_flow(4) : Value::of_host(0);
             case NFT_META_IIF:
             case NFT_META_OIF: {
                 const auto one = std::bit_cast<std::array<std::uint8_t, 4>>(1U);
@@ -213,7 +219,7 @@ private:
             return store(
                 to, Value::of_host(packet_.states, std::has_single_bit(packet_.states) ? 0 : packet_.states, true));
         out_.add_test(has_entry);
-        // The module does not offload a flow that conntrack translates.
+        // The module does not offload a flow that conntrack translates, and dropping_chain() does not judge one.
         if (key == NFT_CT_STATUS) return store(to, Value::of_host(0, ~std::uint32_t{IPS_NAT_MASK}));
         const bool varies = key == NFT_CT_PKTS || key == NFT_CT_BYTES || key == NFT_CT_AVGPKT ||
                             key == NFT_CT_EXPIRATION || key >= NFT_CT_ID;

@@ -155,6 +155,7 @@ void Ruleset::add_rule(std::uint8_t family, const Attributes& message) {
         const auto data = each.bytes(NFTA_EXPR_DATA);
         rule.expressions.push_back({std::string(each.text(NFTA_EXPR_NAME)), {data.begin(), data.end()}});
         has_notrack |= is_notrack(rule.expressions.back());
+        has_flow_offload |= rule.expressions.back().name == "flow_offload";
         if (table == nullptr || rule.expressions.back().name != "dynset") continue;
         auto& set = table->sets[std::string(Attributes(data).text(NFTA_DYNSET_SET_NAME))];
         set.is_open = set.is_inexact = true;

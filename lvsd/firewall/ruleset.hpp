@@ -93,6 +93,7 @@ struct Table {
 struct Ruleset {
     std::map<std::pair<std::uint8_t, std::string>, Table> tables;  // by NFPROTO_* and name; only ip, ip6 and inet
     bool has_notrack = false;                                      // in any family
+    bool has_flow_offload = false;                                 // a rule adds connections to a flowtable
     std::set<Family> legacy_nat;  // iptables-legacy has the table "nat", which the module cannot see
 
     // Each takes the attributes of one message of a dump, in this order.

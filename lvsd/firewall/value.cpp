@@ -94,12 +94,13 @@ Value Packet::network_header(std::size_t offset, std::size_t size) const {
 }
 
 Value Packet::transport_header(std::size_t offset, std::size_t size) const {
-    constexpr std::uint8_t kTcp = 6, kUdp = 17, kSctp = 132, kAck = 0x10, kSynFinRst = 0x07;
+    constexpr std::uint8_t kTcp = 6, kUdp = 17, kSctp = 132, kSyn = 0x02, kAck = 0x10, kSynFinRst = 0x07;
     if (protocol != 0 && protocol != kTcp && protocol != kUdp && protocol != kSctp) return Value::by_packet(size);
     auto header = Value::by_packet(14);
     for (const auto* end : {&source, &destination})
         place(header, end == &source ? 0 : 2, end->port == 0 ? Value::by_flow(2) : Value::of(port_bytes(end->port)));
-    if (protocol == kTcp) header.octets[13] = {kAck, static_cast<std::uint8_t>(~(kAck | kSynFinRst)), true};
+    if (protocol == kTcp)
+        header.octets[13] = {is_syn ? kSyn : kAck, static_cast<std::uint8_t>(~(kAck | kSynFinRst)), true};
     auto out = part_of(header, offset, size);
     if (size == 2 && (offset == 0 || offset == 2))
         out.least = port_bytes((offset == 0 ? source : destination).least_port);

@@ -53,13 +53,16 @@ struct End {
 // The bits of `ct state`.
 inline constexpr std::uint32_t kInvalid = 1, kEstablished = 2, kNew = 8, kUntracked = 64;
 
-// A packet of the fast path: no fragment, no IP option or extension header, no mark, and of TCP's flags ACK but not
-// SYN, FIN or RST.
+// It is no fragment, and has no IP option or extension header, and no FIN or RST. The defaults are those of the fast path.
 struct Packet {
     Family family = Family::ipv4;
     std::uint8_t protocol = 0;  // 0: unknown
     End source{}, destination{};
     std::uint32_t states = kNew;  // with several bits, the state can differ within a flow
+    bool is_syn = false;          // TCP: SYN without ACK; false: ACK without SYN
+    bool may_have_mark = false;
+    std::string_view interface {};      // the incoming one; empty: any except lo
+    std::uint32_t interface_index = 0;  // 0: likewise
 
     [[nodiscard]] Value protocol_value() const;
     [[nodiscard]] Value network_header(std::size_t offset, std::size_t size) const;

@@ -6,34 +6,20 @@
 #include <algorithm>
 
 #include "ipvs/sync.hpp"
+#include "lvsd/firewall/firewall.hpp"
 #include "lvsd/model/late_binding.hpp"
-#include "lvsd/preflight/firewall.hpp"
 #include "vrrp/vrrp.hpp"
 
 namespace lvs::preflight {
 namespace {
 
 constexpr std::uint16_t kFtp = 21;
+constexpr std::uint8_t kTcp = 6, kUdp = 17;
 
 // A service with routes does not count, because lvsd-proxy connects to its servers.
 bool uses_nat(const model::VirtualService& service) {
     const auto has_nat = [](const model::RealServer& server) { return is_nat(server.forward); };
     return !needs_proxy(service) && std::ranges::any_of(service.servers, has_nat);
-}
-
-// A rule such as "ct state invalid counter drop", in a chain of the hook "forward". A map ("ct state vmap { invalid :
-// drop }") is on one line, too.
-bool drops_invalid(std::string_view ruleset) {
-    bool is_forward = false;
-    for (const auto line : lines_of(ruleset)) {
-        if (line.contains("chain ") && line.ends_with('{')) is_forward = false;
-        if (line.contains("hook ")) is_forward = line.contains("hook forward");
-        const auto state = line.find("ct state");
-        if (!is_forward || state == std::string_view::npos) continue;
-        const auto invalid = line.find("invalid", state);
-        if (invalid != std::string_view::npos && line.find("drop", invalid) != std::string_view::npos) return true;
-    }
-    return false;
 }
 
 // "web" or "web and 3 others".
@@ -44,7 +30,7 @@ std::string several(const std::string& first, std::size_t count) {
 class Preflight {
 public:
     Preflight(const model::Config& config, const HostFacts& facts, const std::string& path)
-        : config_(config), facts_(facts), firewall_(facts.ruleset), path_(path), holders_(holders_of(config)) {}
+        : config_(config), facts_(facts), path_(path), holders_(holders_of(config)) {}
 
     std::vector<config::Diagnostic> run() {
         if (!facts_.interfaces.empty()) {
@@ -70,6 +56,12 @@ public:
 private:
     void add(std::string text, std::string command = {}) {
         out_.push_back({path_, 0, 0, std::move(text), std::move(command)});
+    }
+
+    [[nodiscard]] std::optional<std::string> dropping_chain(firewall::Arrival packet) const {
+        const auto index = facts_.indexes.find(packet.interface);
+        if (index != facts_.indexes.end()) packet.interface_index = index->second;
+        return firewall::dropping_chain(facts_.ruleset, packet);
     }
 
     void check_interfaces() {
@@ -203,10 +195,10 @@ private:
                 const bool is_unicast = std::ranges::any_of(
                     router.peers, [family](const model::Peer& peer) { return peer.address.family() == family; });
                 const auto group = IpAddress::parse(family == Family::ipv4 ? "224.0.0.18" : "ff02::12");
-                const auto chain = firewall_.dropping_chain({.family = family,
-                                                             .protocol = "vrrp",
-                                                             .interface = router.interface,
-                                                             .destination = is_unicast ? std::nullopt : group});
+                const auto chain = dropping_chain({.family = family,
+                                                   .protocol = vrrp::kProtocol,
+                                                   .destination = is_unicast ? std::nullopt : group,
+                                                   .interface = router.interface});
                 if (!chain || !told.insert(*chain).second) continue;
                 add(fmt::format("[virtual_router.{}]: the firewall drops adverts of other directors on {} (IP protocol "
                                 "112, chain {}), so both directors would be master",
@@ -220,13 +212,13 @@ private:
         if (!config_.cluster.channel || config_.routers.empty()) return;
         const auto& interface = config_.routers.front().interface;
         const auto port = config_.cluster.port;
-        if (const auto chain = firewall_.dropping_chain({.protocol = "tcp", .port = port, .interface = interface});
+        if (const auto chain = dropping_chain({.protocol = kTcp, .port = port, .interface = interface});
             chain && !config_.cluster.key_file.empty())
             add(fmt::format("[cluster]: the firewall drops the replication link on {} (TCP port {}, chain {}), so "
                             "overrides and configurations may not reach this director",
                             interface, port, *chain),
                 fmt::format("nft insert rule {} tcp dport {} accept", *chain, port));
-        const auto chain = firewall_.dropping_chain({.protocol = "udp", .port = port, .interface = interface});
+        const auto chain = dropping_chain({.protocol = kUdp, .port = port, .interface = interface});
         if (!chain) return;
         add(fmt::format(
                 "[cluster]: the firewall drops messages of other directors on {} (UDP port {}, chain {}), so this "
@@ -250,8 +242,7 @@ private:
         const auto daemons = sync_daemons();
         if (daemons.empty()) return;
         const auto& interface = daemons.begin()->second.interface;
-        if (const auto chain =
-                firewall_.dropping_chain({.protocol = "udp", .port = ipvs::kSyncPort, .interface = interface}))
+        if (const auto chain = dropping_chain({.protocol = kUdp, .port = ipvs::kSyncPort, .interface = interface}))
             add(fmt::format("[sync]: the firewall drops the connections that other directors send on {} (UDP port {}, "
                             "chain {}), so a failover breaks them",
                             interface, ipvs::kSyncPort, *chain),
@@ -278,11 +269,11 @@ private:
             const auto which = invalid_packets(service, misses_beginning);
             const auto all = addresses_of(service);
             if (all.empty() || which.empty() || service.protocol != model::Protocol::tcp) continue;
-            Packet packet{
-                .family = service.family, .protocol = "tcp", .port = all[0].port, .destination = all[0].address};
-            if (packet.port == 0 || firewall_.dropping_chain(packet)) continue;
+            firewall::Arrival packet{
+                .family = service.family, .protocol = kTcp, .port = all[0].port, .destination = all[0].address};
+            if (packet.port == 0 || dropping_chain(packet)) continue;
             packet.is_invalid = true;
-            const auto chain = firewall_.dropping_chain(packet);
+            const auto chain = dropping_chain(packet);
             if (!chain) continue;
             return add(
                 fmt::format("[virtual_service.{}]: the firewall drops packets with `ct state invalid` (chain {}). {}; "
@@ -302,8 +293,9 @@ private:
                 std::ranges::find(service.servers, model::Forward::fullnat, &model::RealServer::forward);
             if (server == service.servers.end() || server->address.address.family() != service.family) continue;
             const std::string protocol(to_string(service.protocol));
-            const auto chain = firewall_.dropping_chain(
-                {.family = service.family, .protocol = protocol, .port = kSomePort, .is_invalid = protocol == "tcp"});
+            const auto number = static_cast<std::uint8_t>(service.protocol);
+            const auto chain = dropping_chain(
+                {.family = service.family, .protocol = number, .port = kSomePort, .is_invalid = number == kTcp});
             if (!chain) continue;
             std::set<std::string> addresses, ports;
             for (const auto& each : service.servers) {
@@ -321,6 +313,19 @@ private:
         }
     }
 
+    // The interface on which the clients of a virtual address arrive. Empty: unknown, because a virtual MAC has a device
+    // of its own, and an interface without a router can be a dummy.
+    [[nodiscard]] std::string client_interface(const IpAddress& address) const {
+        const auto& holder = holders_.at(address);
+        bool has_router = false;
+        for (const auto& router : config_.routers) {
+            if (router.interface != holder) continue;
+            if (router.virtual_mac) return {};
+            has_router = true;
+        }
+        return has_router ? holder : std::string();
+    }
+
     void check_clients() {
         struct Dropped {
             std::string service, command;  // for the first such service
@@ -331,8 +336,11 @@ private:
             for (const auto& at : addresses_of(service)) {
                 if (at.port == 0 || !holders_.contains(at.address)) continue;
                 const std::string protocol(to_string(service.protocol));
-                const auto chain = firewall_.dropping_chain(
-                    {.family = at.address.family(), .protocol = protocol, .port = at.port, .destination = at.address});
+                const auto chain = dropping_chain({.family = at.address.family(),
+                                                   .protocol = static_cast<std::uint8_t>(service.protocol),
+                                                   .port = at.port,
+                                                   .destination = at.address,
+                                                   .interface = client_interface(at.address)});
                 if (!chain) continue;
                 auto& dropped = by_chain[*chain];
                 if (++dropped.count > 1) continue;
@@ -358,15 +366,29 @@ private:
         }
     }
 
+    // Conntrack has not seen the SYN that a server answers.
+    [[nodiscard]] bool drops_nat_responses() const {
+        std::set<Family> families;
+        for (const auto& service : config_.services) {
+            if (!uses_nat(service) || service.protocol != model::Protocol::tcp) continue;
+            for (const auto& server : service.servers)
+                if (server.forward == model::Forward::nat) families.insert(service.family);
+        }
+        for (const auto family : families)
+            if (dropping_chain({.family = family, .protocol = kTcp, .is_invalid = true, .is_forwarded = true}))
+                return true;
+        return false;
+    }
+
     void check_nat() {
         const auto found = std::ranges::find_if(config_.services, uses_nat);
         if (found == config_.services.end()) return;
         check_forwarding();
-        if (facts_.conntrack && facts_.ruleset.contains("flowtable "))
+        if (facts_.conntrack && facts_.ruleset.has_flow_offload)
             add("nftables has a flowtable and net.ipv4.vs.conntrack is 1: connections through IPVS can hang, because "
                 "their "
                 "packets bypass it; do not add the traffic of virtual services to the flowtable");
-        if (!facts_.conntrack && drops_invalid(facts_.ruleset))
+        if (!facts_.conntrack && drops_nat_responses())
             add("a forward chain of nftables drops packets with `ct state invalid` and net.ipv4.vs.conntrack is 0: it "
                 "drops the responses of the real servers; accept these responses before, or set that sysctl to 1",
                 "sysctl -w net.ipv4.vs.conntrack=1");
@@ -396,7 +418,6 @@ private:
 
     const model::Config& config_;
     const HostFacts& facts_;
-    const Firewall firewall_;
     const std::string& path_;
     std::map<IpAddress, std::string> holders_;
     std::vector<config::Diagnostic> out_;

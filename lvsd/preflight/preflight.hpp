@@ -11,12 +11,13 @@
 #include <vector>
 
 #include "lvsd/config/config.hpp"
+#include "lvsd/firewall/ruleset.hpp"
 
 namespace lvs::preflight {
 
 struct HostFacts {
-    std::string ruleset;     // as `nft list ruleset` prints it; empty: none, or not known
-    bool conntrack = false;  // net.ipv4.vs.conntrack
+    firewall::Ruleset ruleset;  // empty: none, or not known
+    bool conntrack = false;     // net.ipv4.vs.conntrack
     // By interface: whether it accepts a packet only if the route to its source uses the same interface (rp_filter 1).
     std::map<std::string, bool> interfaces{};  // empty: not known
     std::set<std::string> default_routes{};    // interfaces with an IPv4 default route
@@ -24,9 +25,10 @@ struct HostFacts {
     std::set<IpAddress> local{};               // interface addresses, and service addresses with a local route
     bool picks_up = true;                      // net.netfilter.nf_conntrack_tcp_loose
     bool forwards4 = true, forwards6 = true;
-    bool has_our_module = false;                  // lvsd's IPVS module is loaded
-    std::map<std::string, std::uint64_t> mtus{};  // by interface
-    std::map<IpAddress, std::string> tunnels{};   // by server behind a tunnel: the interface that leads there
+    bool has_our_module = false;                     // lvsd's IPVS module is loaded
+    std::map<std::string, std::uint64_t> mtus{};     // by interface
+    std::map<std::string, std::uint32_t> indexes{};  // by interface
+    std::map<IpAddress, std::string> tunnels{};      // by server behind a tunnel: the interface that leads there
 };
 
 // The virtual addresses, and their interfaces.

@@ -38,7 +38,7 @@ MAY_INCLUDE = {
     "dbus": {"state"},
     "ctl": {"ipvs", "proxy", "state"},
     "announce": {"engine", "ipvs", "peers", "proxy", "state"},
-    "preflight": {"config", "ipvs", "vrrp"},
+    "preflight": {"config", "firewall", "ipvs", "vrrp"},
     "firewall": {"ipvs"},
     "warden": {"announce", "checkers", "config", "ipvs", "runner", "vrrp"},
 }

@@ -32,7 +32,7 @@ struct Options {
 [[nodiscard]] config::Loaded load_at_start(const Options& options);
 
 // Warnings about things outside of the configuration that keep it from working, such as programs that cannot run. For
-// `lvsd --check` only: it reads the file system and the user database, and runs nft(8). `loaded` has a configuration.
+// `lvsd --check` only: it reads the file system, the user database and the firewall. `loaded` has a configuration.
 [[nodiscard]] std::vector<config::Diagnostic> preflight_warnings(const config::Loaded& loaded, const Options& options);
 
 // Runs until SIGTERM, SIGINT or SIGUSR2. Returns the exit status of the process.

@@ -8,35 +8,17 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <bit>
-#include <cstdio>
 #include <memory>
 #include <sstream>
 
+#include "lvsd/firewall/io/nftables.hpp"
 #include "lvsd/runtime/interface.hpp"
 #include "lvsd/runtime/route.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::preflight {
 namespace {
-
-// Returns the whole ruleset or nothing: a chain without its last rules would seem to drop what it accepts. --terse omits
-// the elements of named sets, which can be millions.
-std::string read_ruleset() {
-    constexpr std::size_t kMost = 16U << 20U;
-    if (::geteuid() != 0) return {};  // nft would refuse
-    FILE* nft = ::popen("timeout 5 nft --terse list ruleset 2>/dev/null", "re");
-    if (nft == nullptr) return {};
-    std::string out;
-    std::array<char, 65536> chunk{};
-    for (std::size_t got = 1; got > 0 && out.size() < kMost;) {
-        got = std::fread(chunk.data(), 1, chunk.size(), nft);
-        out.append(chunk.data(), got);
-    }
-    const bool is_at_end = std::feof(nft) != 0;
-    return ::pclose(nft) == 0 && is_at_end ? out : std::string();
-}
 
 // Empty: `address` is neither IPv4 nor IPv6.
 std::span<const std::uint8_t> bytes_of(const sockaddr* address) {
@@ -50,6 +32,7 @@ void read_interfaces(HostFacts& out) {
     const Fd any(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
     for (const auto& name : interface_names()) {
         out.interfaces[name] = is_strict(name);
+        out.indexes[name] = interface_index(name);
         ifreq request{};
         name.copy(request.ifr_name, sizeof request.ifr_name - 1);
         if (::ioctl(any.get(), SIOCGIFMTU, &request) == 0) out.mtus[name] = static_cast<std::uint64_t>(request.ifr_mtu);
@@ -153,7 +136,7 @@ HostFacts read_host_facts(const model::Config& config) {
     out.conntrack = conntrack && conntrack->starts_with('1');
     out.picks_up = !read_file("/proc/sys/net/netfilter/nf_conntrack_tcp_loose").value_or("").starts_with('0');
     out.has_our_module = read_file("/sys/module/ip_vs/version").value_or("").starts_with("lvsd");
-    out.ruleset = read_ruleset();
+    if (auto ruleset = firewall::read_nftables()) out.ruleset = std::move(*ruleset);
     read_interfaces(out);
     for (const auto& service : config.services) {
         for (const auto& address : addresses_of(service))

@@ -27,7 +27,7 @@ struct LinkState {
 };
 [[nodiscard]] LinkState read_link_state(const std::string& interface);
 
-// Runs nft(8) and reads /proc. Takes up to a few seconds, so the running daemon does not call this.
+// Reads the firewall and /proc. Takes up to a few seconds, so the running daemon does not call this.
 [[nodiscard]] HostFacts read_host_facts(const model::Config& config);
 
 }  // namespace lvs::preflight

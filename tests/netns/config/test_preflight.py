@@ -6,6 +6,7 @@ import os
 
 import pytest
 
+import firewalls
 from labkit import topology
 
 FIREWALL = """
@@ -168,11 +169,21 @@ def test_a_priority_that_a_failed_master_beats(cluster, check):
     assert check(with_priority(9)) == (0, [])
 
 
-def test_a_ruleset_that_nft_did_not_finish_is_not_judged(cluster, check, tmp_path, monkeypatch):
-    """The rules that accept the packets would have come next."""
-    beginning = FIREWALL.partition("%s")[0]
-    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
-    for status, warns in ((0, True), (124, False)):
-        (tmp_path / "nft").write_text(f"#!/bin/sh\necho '{beginning}'\nexit {status}\n")
-        (tmp_path / "nft").chmod(0o755)
-        assert bool(check(config(cluster))[1]) == warns
+@pytest.mark.parametrize("name, chain", [("firewalld", "inet firewalld filter_INPUT"), ("ufw", "ip filter INPUT")])
+def test_a_closed_port_of_a_real_firewall(cluster, check, name, chain):
+    def commands(port):
+        text = config(cluster).replace(":80", f":{port}")
+        return [command for _, message, command in check(text)[1] if "connections of clients" in message or "adverts" in message]
+
+    cluster["d1"].in_namespace(lambda: firewalls.load(name))
+    adverts, clients = f"nft insert rule {chain} meta l4proto 112 accept", f"nft insert rule {chain} tcp dport 8443 accept"
+    assert commands(80) == [adverts]
+    assert commands(8443) == [adverts, clients]
+    mend(cluster, f"{adverts}; {clients}")
+    assert commands(8443) == []
+
+
+@pytest.mark.parametrize("rule, count", [("ct status dnat accept", 4), ("iif eth1 accept", 4), ("iif eth0 accept", 0)])
+def test_a_rule_that_accepts_other_packets_hides_no_warning(cluster, check, rule, count):
+    cluster["d1"].run(["nft", FIREWALL % rule])
+    assert len(check(config(cluster))[1]) == count

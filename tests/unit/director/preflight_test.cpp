@@ -8,7 +8,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "lvsd/preflight/firewall.hpp"
+#include "lvsd/firewall/io/nftables.hpp"
 #include "lvsd/preflight/io/programs.hpp"
 #include "lvsd/preflight/preflight.hpp"
 #include "tests/unit/engine/builder.hpp"
@@ -100,12 +100,15 @@ constexpr const char* kDrops = R"(table inet filter {
 		ct state invalid counter packets 0 bytes 0 drop
 	}
 })";
-constexpr const char* kFlows = R"(table inet filter {
-	flowtable f {
-		hook ingress priority filter
-		devices = { eth0, eth1 }
-	}
-})";
+
+bool can_load_rules() {
+    return rights::has_program("nft") && rights::enter_network_namespace();
+}
+
+firewall::Ruleset loaded(const std::string& rules) {
+    EXPECT_EQ(std::system(rights::with_sbin("nft 'flush ruleset; " + rules + "'").c_str()), 0) << rules;
+    return firewall::read_nftables().value();
+}
 
 model::Config with(model::Forward forward, const char* address = "192.0.2.10:80") {
     auto web = engine::service("web", address, {engine::server("10.0.0.1:80", 1, {})});
@@ -114,23 +117,27 @@ model::Config with(model::Forward forward, const char* address = "192.0.2.10:80"
 }
 
 TEST(HostFacts, AFirewallThatDropsWhatItDoesNotKnow) {
+    LVS_NEEDS(can_load_rules());
     const auto nat = with(model::Forward::nat);
-    EXPECT_THAT(texts(preflight::host_warnings(nat, {kDrops, false}, "f")), ElementsAre(HasSubstr("ct state invalid")));
-    EXPECT_THAT(preflight::host_warnings(nat, {kDrops, true}, "f"), IsEmpty());
-    EXPECT_THAT(preflight::host_warnings(with(model::Forward::dr), {kDrops, false}, "f"), IsEmpty());
+    EXPECT_THAT(texts(preflight::host_warnings(nat, {loaded(kDrops), false}, "f")),
+                ElementsAre(HasSubstr("ct state invalid")));
+    EXPECT_THAT(preflight::host_warnings(nat, {loaded(kDrops), true}, "f"), IsEmpty());
+    EXPECT_THAT(preflight::host_warnings(with(model::Forward::dr), {loaded(kDrops), false}, "f"), IsEmpty());
     std::string input(kDrops);
-    input.replace(input.find("hook forward"), 12, "hook prerout");
-    EXPECT_THAT(preflight::host_warnings(nat, {input, false}, "f"), IsEmpty());
+    input.replace(input.find("hook forward"), 12, "hook output");
+    EXPECT_THAT(preflight::host_warnings(nat, {loaded(input), false}, "f"), IsEmpty());
     const std::string map =
-        "\tchain forward {\n\t\ttype filter hook forward priority 0; policy accept;\n"
-        "\t\tct state vmap { established : accept, invalid : drop }\n";
-    EXPECT_EQ(preflight::host_warnings(nat, {map, false}, "f").size(), 1U);
+        "table inet filter {\n\tchain forward {\n\t\ttype filter hook forward priority 0; policy accept;\n"
+        "\t\tct state vmap { established : accept, invalid : drop }\n}\n}";
+    EXPECT_EQ(preflight::host_warnings(nat, {loaded(map), false}, "f").size(), 1U);
 }
 
 TEST(HostFacts, AFlowtable) {
+    firewall::Ruleset flows;
+    flows.has_flow_offload = true;
     const auto nat = with(model::Forward::nat);
-    EXPECT_THAT(texts(preflight::host_warnings(nat, {kFlows, true}, "f")), ElementsAre(HasSubstr("flowtable")));
-    EXPECT_THAT(preflight::host_warnings(nat, {kFlows, false}, "f"), IsEmpty());
+    EXPECT_THAT(texts(preflight::host_warnings(nat, {flows, true}, "f")), ElementsAre(HasSubstr("flowtable")));
+    EXPECT_THAT(preflight::host_warnings(nat, {flows, false}, "f"), IsEmpty());
 }
 
 TEST(HostFacts, PersistentFtp) {
@@ -210,9 +217,10 @@ TEST_F(Machine, WithAStrictFilterAwayFromTheDefaultRoute) {
 }
 
 TEST_F(Machine, WithLateBindingBehindARuleAgainstInvalidPackets) {
-    around_.ruleset =
+    LVS_NEEDS(can_load_rules());
+    around_.ruleset = loaded(
         "table inet filter {\n\tchain input {\n\t\ttype filter hook input priority filter; policy accept;\n"
-        "\t\tct state invalid drop\n\t}\n}\n";
+        "\t\tct state invalid drop\n\t}\n}\n");
     config_.services.front().routes.emplace_back();
     EXPECT_THAT(texts(warnings_for()), IsEmpty());
     config_.services.front().late_binding = model::LateBindingMode::on;
@@ -228,9 +236,10 @@ TEST_F(Machine, ThatIsOneOfSeveralAndHasAServerOfTheOtherFamily) {
 }
 
 TEST_F(Machine, WithAFirewallThatKeepsEverythingOut) {
-    around_.ruleset =
+    LVS_NEEDS(can_load_rules());
+    around_.ruleset = loaded(
         "table inet filter {\n\tchain input {\n\t\ttype filter hook input priority filter; policy drop;\n"
-        "\t\tct state established,related accept\n\t\tiif \"lo\" accept\n\t}\n}\n";
+        "\t\tct state established,related accept\n\t\tiif \"lo\" accept\n\t}\n}\n");
     const auto all = warnings_for();
     EXPECT_THAT(texts(all), ElementsAre(HasSubstr("drops adverts of other directors on eth0 (IP protocol 112"),
                                         HasSubstr("drops messages of other directors on eth0 (UDP port 8849"),
@@ -242,51 +251,6 @@ TEST_F(Machine, WithAFirewallThatKeepsEverythingOut) {
     EXPECT_THAT(texts(warnings_for()), testing::Not(testing::Contains(HasSubstr("UDP port 8848"))));
     config_.services.front().late_binding = model::LateBindingMode::on;
     EXPECT_THAT(texts(warnings_for()), testing::Contains(HasSubstr("UDP port 8848"))) << "bound connections are told";
-}
-
-// ---- rules of nftables --------------------------------------------------------------------------------------
-
-bool drops(const std::string& rules, const preflight::Packet& packet, const char* policy = "accept") {
-    const auto text =
-        "table inet filter {\n\tchain other {\n\t\tmeta l4proto { icmp, vrrp } accept\n\t}\n\tchain input "
-        "{\n\t\ttype filter hook input priority filter; policy " +
-        std::string(policy) + ";\n\t\t" + rules + "\n\t}\n}\n";
-    return preflight::Firewall(text).dropping_chain(packet).has_value();
-}
-
-TEST(Rules, ThatDropAdverts) {
-    const preflight::Packet advert{
-        .protocol = "vrrp", .interface = "eth0", .destination = IpAddress::parse("224.0.0.18")};
-    for (const auto* rules :
-         {"meta l4proto 112 drop", "ip protocol vrrp counter packets 7 bytes 280 drop", "meta l4proto != tcp reject",
-          "iifname \"eth0\" ip daddr 224.0.0.0/4 drop", "log prefix \"drop it: \" drop", "drop",
-          "iifname { \"eth0\", \"eth1\" } meta l4proto { 112, 50 } drop", "ip6 nexthdr vrrp accept\n\t\tdrop",
-          "ct state vmap { established : accept, invalid : drop }\n\t\tdrop",
-          "tcp dport vmap { 80 : accept }\n\t\tdrop"})
-        EXPECT_TRUE(drops(rules, advert)) << rules;
-    for (const auto* rules : {"", "ip protocol vrrp accept\n\t\tdrop", "jump other\n\t\tdrop", "iifname \"eth1\" drop",
-                              "ct state invalid drop", "ip saddr @directors accept\n\t\tdrop", "ip saddr 10.0.0.1 drop",
-                              "tcp dport 80 drop", "limit rate 1/second drop", "ip daddr 224.0.0.18 accept\n\t\tdrop",
-                              "iifname vmap { \"eth0\" : jump other }\n\t\tdrop",
-                              "meta l4proto { icmp, vrrp } accept\n\t\tdrop", "pkttype multicast accept\n\t\tdrop"})
-        EXPECT_FALSE(drops(rules, advert)) << rules;
-    EXPECT_TRUE(drops("", advert, "drop"));
-    EXPECT_FALSE(drops("meta l4proto 112 accept", advert, "drop"));
-}
-
-TEST(Rules, ThatDropInvalidPacketsByAMap) {
-    const preflight::Packet invalid{.protocol = "tcp", .is_invalid = true};
-    EXPECT_TRUE(drops("ct state vmap { invalid : drop, established : accept }", invalid));
-    EXPECT_TRUE(drops("ct state vmap { established : accept, invalid : drop }", invalid));
-    EXPECT_FALSE(drops("ct state vmap { invalid : accept, new : drop }\n\t\tdrop", invalid));
-}
-
-TEST(Rules, ThatDropClients) {
-    const preflight::Packet client{.protocol = "tcp", .port = 80, .destination = IpAddress::parse("192.0.2.10")};
-    EXPECT_TRUE(drops("iif \"lo\" accept\n\t\ttcp dport { 22, 443 } accept", client, "drop"));
-    for (const auto* rules : {"tcp dport { 22, 80 } accept", "tcp dport 1-1024 accept", "iifname \"eth0\" accept",
-                              "ip daddr 192.0.2.0/24 accept", "tcp dport http accept", "tcp dport != 22 accept"})
-        EXPECT_FALSE(drops(rules, client, "drop")) << rules;
 }
 
 }  // namespace

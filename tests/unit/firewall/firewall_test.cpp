@@ -287,5 +287,61 @@ TEST(Attributes, AcceptAnyBytes) {
     }
 }
 
+// ---- packets that the firewall drops ------------------------------------------------------------------------
+
+class Rules : public Firewall {
+protected:
+    bool drops(const std::string& rules, const Arrival& packet, const std::string& policy = "accept") {
+        chain("filter hook input priority 0; policy " + policy, rules,
+              "set directors { type ipv4_addr; elements = { 192.0.2.3 }; }\n"
+              "chain other { meta l4proto { icmp, vrrp } accept; }\n"
+              "chain ports { type nat hook prerouting priority -100; tcp dport 81 redirect to 8080; }");
+        return dropping_chain(ruleset, packet).has_value();
+    }
+};
+
+TEST_F(Rules, ThatDropAdverts) {
+    const Arrival advert{.protocol = 112, .destination = IpAddress::parse("224.0.0.18"), .interface = "eth0"};
+    for (const auto* rules :
+         {"meta l4proto 112 drop", "ip protocol vrrp counter packets 7 bytes 280 drop", "meta l4proto != tcp reject",
+          "iifname \"eth0\" ip daddr 224.0.0.0/4 drop", "log prefix \"drop it: \" drop", "drop",
+          "iifname { \"eth0\", \"eth1\" } meta l4proto { 112, 50 } drop", "ip6 nexthdr vrrp accept; drop",
+          "ct state vmap { established : accept, invalid : drop }; drop", "tcp dport vmap { 80 : accept }; drop"})
+        EXPECT_TRUE(drops(rules, advert)) << rules;
+    for (const auto* rules :
+         {"", "ip protocol vrrp accept; drop", "jump other; drop", "iifname \"eth1\" drop", "ct state invalid drop",
+          "ip saddr @directors accept; drop", "ip saddr 10.0.0.1 drop", "tcp dport 80 drop", "limit rate 1/second drop",
+          "ip daddr 224.0.0.18 accept; drop", "iifname vmap { \"eth0\" : jump other }; drop",
+          "meta l4proto { icmp, vrrp } accept; drop", "pkttype multicast accept; drop"})
+        EXPECT_FALSE(drops(rules, advert)) << rules;
+    EXPECT_TRUE(drops("", advert, "drop"));
+    EXPECT_FALSE(drops("meta l4proto 112 accept", advert, "drop"));
+}
+
+TEST_F(Rules, ThatDropInvalidPacketsByAMap) {
+    const Arrival invalid{.protocol = 6, .is_invalid = true};
+    EXPECT_TRUE(drops("ct state vmap { invalid : drop, established : accept }", invalid));
+    EXPECT_TRUE(drops("ct state vmap { established : accept, invalid : drop }", invalid));
+    EXPECT_FALSE(drops("ct state vmap { invalid : accept, new : drop }; drop", invalid));
+}
+
+TEST_F(Rules, ThatDropClients) {
+    const Arrival client{.protocol = 6, .port = 80, .destination = IpAddress::parse("192.0.2.10")};
+    EXPECT_TRUE(drops("iif \"lo\" accept; tcp dport { 22, 443 } accept", client, "drop"));
+    for (const auto* rules : {"tcp dport { 22, 80 } accept", "tcp dport 1-1024 accept", "iifname \"eth0\" accept",
+                              "ip daddr 192.0.2.0/24 accept", "tcp dport http accept", "tcp dport != 22 accept"})
+        EXPECT_FALSE(drops(rules, client, "drop")) << rules;
+}
+
+TEST_F(Rules, ThatDependOnFlagsMarksAndNat) {
+    const Arrival client{.protocol = 6, .port = 80};
+    EXPECT_TRUE(drops("tcp flags & (syn | ack) == syn drop", client));
+    EXPECT_FALSE(drops("ct state new tcp flags & syn == 0 drop", client));
+    EXPECT_FALSE(drops("meta mark 5 accept; drop", client));
+    EXPECT_FALSE(drops("socket transparent 1 accept; drop", client));
+    EXPECT_TRUE(drops("ct status dnat accept; reject", client));
+    EXPECT_FALSE(drops("ct status dnat accept; reject", {.protocol = 6, .port = 81}));
+}
+
 }  // namespace
 }  // namespace lvs::firewall
