@@ -9,7 +9,7 @@ lvs_library(lvs_checkers health.cpp schedule.cpp reason.cpp probe.cpp kinds.cpp 
     kinds/udp.cpp kinds/icmp.cpp kinds/icmp_message.cpp kinds/dns.cpp kinds/dns_message.cpp kinds/smtp.cpp
     kinds/dialog.cpp kinds/dialog_messages.cpp kinds/dialog_kinds.cpp kinds/agent.cpp kinds/agent_reply.cpp kinds/script.cpp kinds/file.cpp
     kinds/database.cpp kinds/mysql.cpp kinds/postgres.cpp kinds/redis.cpp tls/digests.cpp
-    tls/tls.cpp tls/tls_chains.cpp tls/tls_context.cpp tls/tls_sessions.cpp tls/tls_kinds.cpp
+    tls/tls.cpp tls/tls_context.cpp tls/tls_sessions.cpp tls/tls_kinds.cpp
     wire.cpp wire_spec.cpp)
 target_link_libraries(lvs_checkers PUBLIC lvs_model lvs_regex lvs_runner PRIVATE Boost::headers OpenSSL::SSL
     PkgConfig::NGHTTP2)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Reads one element of ASN.1 in BER or DER (X.690): sessions of OpenSSL and messages of LDAP consist of them.
+// Reads one element of ASN.1 in BER or DER (X.690): messages of LDAP consist of them.
 #pragma once
 
 #include <cstddef>

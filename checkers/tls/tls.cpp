@@ -6,12 +6,10 @@
 #include <openssl/x509v3.h>
 
 #include <array>
-#include <atomic>
 #include <ctime>
 #include <limits>
 
 #include "checkers/reason.hpp"
-#include "checkers/tls/tls_chains.hpp"
 #include "checkers/tls/tls_sessions.hpp"
 
 namespace lvs::checkers {
@@ -54,7 +52,6 @@ constexpr std::array kTlsKeys{
 struct TlsPlan final : Plan {
     PlanPtr inner;
     TlsContext context;
-    std::uint64_t number = 0;  // unique among all plans
     bool verify = true;
     bool system_store = false;
     bool alpn_required = false;
@@ -72,9 +69,10 @@ std::time_t wall_clock() {
     return std::time(nullptr);
 }
 
-TlsChains& known_chains() {
-    static TlsChains chains;
-    return chains;
+std::optional<std::time_t> end_of(const X509* certificate) {
+    std::tm parts{};
+    if (!certificate || ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &parts) != 1) return std::nullopt;
+    return timegm(&parts);
 }
 
 // Whole days, rounded down: 0 if the certificate expires within a day, -1 if it expired less than a day ago.
@@ -121,9 +119,9 @@ public:
         // The connection ends without close_notify. Without this call, OpenSSL would not resume the session.
         SSL_set_shutdown(connection_.get(), SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN);
         if (SSL_session_reused(connection_.get()) != 1 && !at_most_1_2_) {
-            plan_.sessions.put_new(target_, ticket_.get(), *not_after_, wall_clock(), seed_);
+            plan_.sessions.put_new(target_, ticket_.get(), wall_clock(), seed_);
         } else if (ticket_) {
-            plan_.sessions.renew(target_, ticket_.get(), *not_after_);
+            plan_.sessions.renew(target_, ticket_.get());
         }
     }
     TlsProbe(const TlsProbe&) = delete;
@@ -135,22 +133,12 @@ public:
         return 1;  // takes ownership of the session
     }
 
-    // OpenSSL calls this in place of its own verification.
-    static int on_chain(X509_STORE_CTX* verification, void* /*data*/) {
-        const auto* connection =
-            static_cast<SSL*>(X509_STORE_CTX_get_ex_data(verification, SSL_get_ex_data_X509_STORE_CTX_idx()));
-        const auto demand = static_cast<const TlsProbe*>(SSL_get_app_data(connection))->demand();
-        return known_chains().verify(verification, demand, wall_clock()) ? 1 : 0;
-    }
-
     Step on_connected() override { return step(handshake()); }
 
     Step on_data(std::span<const std::uint8_t> bytes) override {
         LVS_ASSERT(BIO_write(from_server_, bytes.data(), static_cast<int>(bytes.size())) ==
                    static_cast<int>(bytes.size()));
-        auto verdict = shaken_ ? read_plain() : handshake();
-        stop_skipping_keys();
-        return step(std::move(verdict));
+        return step(shaken_ ? read_plain() : handshake());
     }
 
     Verdict on_eof(const Progress& progress) override {
@@ -171,12 +159,6 @@ public:
     }
 
 private:
-    // A cache key for the trusted authorities and the name that the certificate must have.
-    [[nodiscard]] std::string demand() const {
-        if (!plan_.verify) return "";
-        return fmt::format("{} {}", plan_.number, plan_.name.empty() ? to_string(target_.address) : plan_.name);
-    }
-
     void set_name() {
         if (plan_.name.empty()) {
             X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(connection_.get()), to_string(target_.address).c_str());
@@ -191,13 +173,11 @@ private:
         const int done = SSL_do_handshake(connection_.get());
         if (done != 1) {
             if (SSL_get_error(connection_.get(), done) == SSL_ERROR_WANT_READ) return std::nullopt;
-            if (give_up_skipping_keys())
-                return Verdict::skipped("not checked: the next check decodes the certificate anew");
             if (is_first_with_1_2() || (at_most_1_2_ && is_refused_version())) return not_with_1_2();
             return Verdict::bad(why_not_shaken());
         }
         shaken_ = true;
-        if (const auto end = end_of(SSL_get0_peer_certificate(connection_.get()))) not_after_ = end;
+        not_after_ = end_of(SSL_get0_peer_certificate(connection_.get()));
         if (auto trouble = evaluate_certificate()) return with_days(*std::move(trouble));
         if (auto trouble = evaluate_protocol()) return with_days(*std::move(trouble));
         trusted_ = true;
@@ -220,7 +200,6 @@ private:
         if (at_most_1_2_) SSL_set_max_proto_version(connection_.get(), TLS1_2_VERSION);
         if (!start.session) return;
         offered_ = true;
-        not_after_ = start.not_after;
         SSL_set_session(connection_.get(), start.session.get());
     }
 
@@ -362,9 +341,7 @@ std::string name_of_host(const std::string& host) {
 Result<PlanPtr> wrap_in_tls(PlanPtr inner, const Params& params, const TlsUse& use) {
     auto context = make_tls_context(params, use.alpn);
     if (!context) return std::unexpected(context.error());
-    static std::atomic<std::uint64_t> plans = 0;
     auto plan = std::make_shared<TlsPlan>();
-    plan->number = ++plans;
     plan->inner = std::move(inner);
     plan->context = *std::move(context);
     plan->verify = value_or<bool>(params, "verify", true);
@@ -377,8 +354,6 @@ Result<PlanPtr> wrap_in_tls(PlanPtr inner, const Params& params, const TlsUse& u
     plan->resume = use.resume;
     if (plan->name.size() > 255 || as_reason(plan->name) != plan->name)
         return fail(std::errc::invalid_argument, "server_name must be a host name");
-    skip_certificate_keys(plan->context.get());
-    SSL_CTX_set_cert_verify_callback(plan->context.get(), TlsProbe::on_chain, nullptr);
     if (plan->resume) {
         SSL_CTX_set_session_cache_mode(plan->context.get(), SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL);
         SSL_CTX_sess_set_new_cb(plan->context.get(), TlsProbe::on_new_session);

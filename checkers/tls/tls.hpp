@@ -3,7 +3,6 @@
 // Wraps another probe in TLS. OpenSSL works on memory buffers, so the probe still handles only bytes.
 //
 //   tls_context   makes the SSL_CTX that all runs of a check share from keys and certificates
-//   tls_chains    keeps the certificates of servers, so that they are not decoded and verified again
 //   tls_sessions  keeps sessions, so that later handshakes with the same server are cheaper
 //   tls           the plan and its probe: handshake, verification, then the inner probe's bytes
 //
@@ -11,7 +10,7 @@
 // system's, and expects the server's name or else its address. It evaluates the result after the handshake and before
 // it sends any data, so that the reason can say what is wrong with the certificate.
 //
-// All plans of a process share the kept certificates and the system's authorities. A sandboxed worker cannot open
+// All plans of a process share the system's authorities. A sandboxed worker cannot open
 // files, so its main says beforehand how to read the authorities. They are read when the first plan needs them.
 #pragma once
 

@@ -5,14 +5,14 @@
 // costs a quarter of a resumed TLS 1.3 session. So if the server chose TLS 1.3, the next handshake offers only TLS 1.2.
 // If the server refuses that, the check resumes TLS 1.3 sessions instead.
 //
-// A session is kept without the server's certificate, in about a kilobyte. Owner: a TlsPlan. Bounded by kMax.
+// A session holds the certificates of its server. Owner: a TlsPlan. Bounded by kMax.
 #pragma once
 
 #include <cstdint>
 #include <ctime>
+#include <map>
 #include <optional>
 #include <string>
-#include <unordered_map>
 
 #include "checkers/tls/tls_context.hpp"
 
@@ -26,31 +26,25 @@ public:
 
     // How the next handshake begins.
     struct Start {
-        TlsSession session;         // to resume; null: a full handshake
-        std::time_t not_after = 0;  // with a session: when the server's certificate expires
-        bool at_most_1_2 = false;   // offer no later version
+        TlsSession session;        // to resume; null: a full handshake
+        bool at_most_1_2 = false;  // offer no later version
     };
     [[nodiscard]] Start next(const Endpoint& server, std::time_t now);
     // Call it after a full handshake with all versions. `session` can be null. `seed` varies the expiry time.
-    void put_new(const Endpoint& server, SSL_SESSION* session, std::time_t not_after, std::time_t now,
-                 std::uint64_t seed);
+    void put_new(const Endpoint& server, SSL_SESSION* session, std::time_t now, std::uint64_t seed);
     // Call it after any other handshake. It replaces the session but keeps the expiry time.
-    void renew(const Endpoint& server, SSL_SESSION* session, std::time_t not_after);
+    void renew(const Endpoint& server, SSL_SESSION* session);
     void refuse_1_2(const Endpoint& server);  // the server does not speak TLS 1.2
     void forget(const Endpoint& server);      // the next handshake is a full one with all versions
     [[nodiscard]] std::size_t size() const { return entries_.size(); }
 
 private:
-    struct Hash {
-        std::size_t operator()(const Endpoint& server) const;
-    };
     struct Entry {
         TlsSession session;
         std::time_t until = 0;
-        std::time_t not_after = 0;
         bool only_1_3 = false;
     };
-    std::unordered_map<Endpoint, Entry, Hash> entries_;
+    std::map<Endpoint, Entry> entries_;
 };
 
 }  // namespace lvs::checkers

@@ -5,16 +5,8 @@ Native, against a server process on this machine; the worker's own CPU time coun
 loaded machine the lag is that of the machine. The last rows come from a machine with IPVS: Debian's keepalived and
 lvsd there check the same 2,000 TCP servers, one after the other in one boot; LVSD_BENCH_PARTS=native leaves them out.
 
-https checks per CPU-second with OpenSSL 3.0 on a busy machine. "Before" is a worker that decodes and verifies every
-certificate and resumes sessions of TLS 1.3. Both ran at the same time, at the same rate and on the same processor.
-
-    handshake                                before            now              ratio
-    full, one certificate of P-256           590 to 650        860 to 1,000     1.5
-    full, with an intermediate authority     410 to 420        830              2.0
-    resumed                                  1,150 to 1,400    2,500 to 3,100   2.2
-
-A full handshake cannot cost less than 490 us there: 300 us of arithmetic (an X25519 key, the shared secret and the server's
-signature), and the 190 us of a plain http check. The rest is OpenSSL's protocol code, which has no single expensive part.
+https checks have no target. OpenSSL decodes and verifies the certificates in each full handshake, which is slow in its release 3.0
+(findings/openssl-certificate-cost.sh). A session for resumption holds these certificates in memory.
 """
 import json
 import os

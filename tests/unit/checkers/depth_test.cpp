@@ -213,7 +213,7 @@ TEST(Icmp, TheChecksumIsRight) {
 
 // ---- what is remembered of a TLS server ----
 
-TEST(TlsSessions, AreSmallAndEnd) {
+TEST(TlsSessions, AreBoundedAndEnd) {
     TlsSession session(SSL_SESSION_new());
     SSL_SESSION_set_protocol_version(session.get(), TLS1_2_VERSION);
     const std::array<std::uint8_t, 2> suite{0xc0, 0x2f};
@@ -221,19 +221,18 @@ TEST(TlsSessions, AreSmallAndEnd) {
     const std::unique_ptr<SSL, Freer<SSL_free>> connection(SSL_new(context.get()));
     SSL_SESSION_set_cipher(session.get(), SSL_CIPHER_find(connection.get(), suite.data()));
     TlsSessions sessions;
-    sessions.put_new(kTarget, session.get(), 5000, 1000, 7);
+    sessions.put_new(kTarget, session.get(), 1000, 7);
     const auto found = sessions.next(kTarget, 1000 + TlsSessions::kShortest);
     ASSERT_TRUE(found.session);
-    EXPECT_EQ(found.not_after, 5000);
     EXPECT_TRUE(found.at_most_1_2);
     EXPECT_FALSE(sessions.next(*parse_endpoint("192.0.2.10:81"), 1000).session);
-    sessions.renew(kTarget, session.get(), 5000);  // does not live longer for it
+    sessions.renew(kTarget, session.get());  // does not live longer for it
     EXPECT_FALSE(sessions.next(kTarget, 1000 + TlsSessions::kShortest + 7).session);
     EXPECT_FALSE(sessions.next(kTarget, 1).session);  // the clock was set back
     sessions.forget(kTarget);
     EXPECT_FALSE(sessions.next(kTarget, 1000).session);
     for (std::uint32_t i = 0; i < TlsSessions::kMax + 10; ++i)
-        sessions.put_new({IpAddress::from_v4(i), 443}, session.get(), 1, 1000, i);
+        sessions.put_new({IpAddress::from_v4(i), 443}, session.get(), 1000, i);
     EXPECT_EQ(sessions.size(), TlsSessions::kMax);
 }
 

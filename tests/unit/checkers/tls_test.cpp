@@ -3,7 +3,7 @@
 
 #include <cerrno>
 
-#include "checkers/tls/tls_chains.hpp"
+#include "checkers/tls/tls_context.hpp"
 #include "http2_server.hpp"
 #include "probe_helper.hpp"
 #include "tls_server.hpp"
@@ -253,7 +253,7 @@ TEST_F(Resumption, AServerThatIsNotTrustedIsNotRemembered) {
     EXPECT_EQ(result_, "failed: certificate not trusted: self-signed certificate");
 }
 
-// Full handshakes of one check, whose process knows the certificates from the second on.
+// Full handshakes of one check. An earlier one must not change the verdict of a later one.
 class KnownChain : public Tls {
 protected:
     static std::string result(const PlanPtr& plan, TlsServer& server, const char* target = "192.0.2.10:443") {
@@ -313,74 +313,6 @@ TEST_F(KnownChain, AMessageThatEndsEarlyLeavesOpenSslUsable) {
     ++answer.at(second + 11);  // the length of the list
     EXPECT_EQ(run.say(answer).result(), "failed: TLS handshake failed: length mismatch");
     EXPECT_EQ(result(plan_, chain_), done_);
-}
-
-// A client whose certificates nobody replaces, as with a release of OpenSSL that ignores the copies.
-bool shakes_hands_without_copies(const Pem& pem) {
-    TlsServer server(pem, kOk);
-    const TlsContext context(SSL_CTX_new(TLS_client_method()));
-    skip_certificate_keys(context.get());
-    SSL_CTX_set_cert_verify_callback(
-        context.get(), [](X509_STORE_CTX*, void*) { return stop_skipping_keys(), 1; }, nullptr);
-    const TlsConnection client(SSL_new(context.get()));
-    auto *in = BIO_new(BIO_s_mem()), *out = BIO_new(BIO_s_mem());
-    SSL_set_bio(client.get(), in, out);
-    while (SSL_get_error(client.get(), SSL_connect(client.get())) == SSL_ERROR_WANT_READ) {
-        std::string sent(BIO_ctrl_pending(out), '\0');
-        BIO_read(out, sent.data(), static_cast<int>(sent.size()));
-        const auto answer = server.exchange(sent);
-        if (answer.empty()) break;
-        BIO_write(in, answer.data(), static_cast<int>(answer.size()));
-    }
-    return SSL_is_init_finished(client.get()) == 1;
-}
-
-// In a process of its own, because it holds for all later connections.
-TEST_F(KnownChain, KeysAreDecodedAgainIfOpenSslMissesThem) {
-    const auto recovers = [this] {
-        return !give_up_skipping_keys() && !shakes_hands_without_copies(chain_) && give_up_skipping_keys() &&
-               !give_up_skipping_keys() && (ERR_clear_error(), shakes_hands_without_copies(chain_));
-    };
-    EXPECT_EXIT(std::_Exit(recovers() ? 0 : 1), testing::ExitedWithCode(0), "");
-}
-
-// Returns the error of the verification. Without `root` only a kept verdict can be good.
-int verify(TlsChains& chains, const Pem& chain, const Pem* root, std::time_t now) {
-    auto* sent = read_chain(chain.certificate);
-    auto* trusted = read_chain(root ? root->certificate : "");
-    auto* verification = X509_STORE_CTX_new();
-    X509_STORE_CTX_init(verification, nullptr, sk_X509_value(sent, 0), sent);
-    X509_STORE_CTX_set0_trusted_stack(verification, trusted);
-    const bool is_good = chains.verify(verification, "demand", now);
-    const int error = X509_STORE_CTX_get_error(verification);
-    EXPECT_EQ(is_good, error == X509_V_OK);
-    X509_STORE_CTX_free(verification);
-    sk_X509_pop_free(sent, X509_free);
-    sk_X509_pop_free(trusted, X509_free);
-    return error;
-}
-
-TEST(TlsChains, AVerdictEndsWithTheFirstCertificate) {
-    constexpr std::time_t kDay = 86400;
-    for (const auto& [root_days, issuer_days, days] : {std::tuple{5, 60, 5}, {60, 5, 5}, {60, 60, 30}}) {
-        const auto root = make_authority("root", root_days);
-        const auto chain = make_chain(root, issuer_days);
-        const auto now = std::time(nullptr);
-        TlsChains chains;
-        EXPECT_EQ(verify(chains, chain, &root, now), X509_V_OK);
-        EXPECT_EQ(verify(chains, chain, nullptr, now + days * kDay), X509_V_OK);
-        EXPECT_EQ(verify(chains, chain, &root, now + days * kDay + 601), X509_V_ERR_CERT_HAS_EXPIRED);
-        EXPECT_EQ(verify(chains, chain, &root, now - 2 * kDay), X509_V_ERR_CERT_NOT_YET_VALID);
-    }
-}
-
-TEST(TlsChains, MemoryIsBounded) {
-    const auto root = make_authority("root", 30);
-    TlsChains chains(40'000);
-    for (int i = 0; i < 10; ++i)
-        EXPECT_EQ(verify(chains, make_chain(root, 30), &root, std::time(nullptr)), X509_V_OK);
-    EXPECT_GT(chains.memory(), 20'000U);
-    EXPECT_LE(chains.memory(), 40'000U);
 }
 
 TEST_F(Tls, RefusesGarbage) {
