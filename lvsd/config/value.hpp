@@ -94,8 +94,12 @@ private:
 // Deeper keys and values are refused before toml++ reads the text, because it recurses over them.
 inline constexpr std::size_t kMaxKeyParts = 16;
 inline constexpr std::size_t kMaxNestedValues = 32;
-// The first key with more than kMaxKeyParts parts.
-[[nodiscard]] std::optional<Place> find_too_deep(std::string_view text);
+struct ScanError {
+    Place place;
+    std::string message;
+};
+// Finds the first key with more than kMaxKeyParts parts, or the first misplaced character that is not ASCII.
+[[nodiscard]] std::optional<ScanError> prescan(std::string_view text);
 
 // Returns nothing after it has reported an error.
 [[nodiscard]] std::optional<Value> read_toml(std::string_view text, Report& report, std::uint32_t file = 0);

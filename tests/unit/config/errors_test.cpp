@@ -63,12 +63,12 @@ TEST(Errors, BrokenTableHeaders) {
 }
 
 TEST(Errors, LettersOutsideOfQuotes) {
-    EXPECT_EQ(errors_of("[\xC3\xA4]\n"),
-              "1:2: not valid TOML: key: expected bare key starting character or string delimiter, saw "
-              "'\xC3\xA4'\n");
-    EXPECT_THAT(errors_of("[global]\non_stop = \xC3\xA4\n"), HasSubstr("2:11: not valid TOML"));
+    EXPECT_THAT(errors_of("[\xE2\x82\xAC]\n"), HasSubstr("1:2: not valid TOML: expected only ASCII outside of quotes"));
+    EXPECT_THAT(errors_of("[global]\non_stop = \xE2\x82\xAC\n"), HasSubstr("2:11: not valid TOML"));
     EXPECT_THAT(errors_of("[global]\non_stop \xE3\x80\x80= 'keep'\n"), HasSubstr("2:9: not valid TOML"));
-    EXPECT_EQ(in_check("{ kind = 'http', body = \"\"\"\\\n \xC3\xA4\"\"\" }"), "");
+    EXPECT_EQ(in_check("{ kind = 'http', body = \"\"\"\\\n 5 \xE2\x82\xAC\"\"\" }"), "");
+    EXPECT_THAT(in_check("{ kind = 'http', body = \"\"\"\\\n \xE2\x82\xAC\"\"\" }"),
+                HasSubstr("break the line at another place"));
 }
 
 TEST(Errors, DuplicateKeysAndTables) {
