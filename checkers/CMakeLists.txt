@@ -4,6 +4,7 @@ find_package(OpenSSL 3 REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 
+lvs_apart(kinds/dns_message.cpp)  # arpa/nameser.h has macros such as STATUS
 lvs_library(lvs_checkers health.cpp schedule.cpp reason.cpp probe.cpp kinds.cpp kinds/tcp.cpp
     http/http.cpp http/http_request.cpp http/http1.cpp http/http2.cpp http/grpc.cpp http/grpc_message.cpp
     kinds/udp.cpp kinds/icmp.cpp kinds/icmp_message.cpp kinds/dns.cpp kinds/dns_message.cpp kinds/smtp.cpp
@@ -12,7 +13,7 @@ lvs_library(lvs_checkers health.cpp schedule.cpp reason.cpp probe.cpp kinds.cpp 
     tls/tls.cpp tls/tls_context.cpp tls/tls_sessions.cpp tls/tls_kinds.cpp
     wire.cpp wire_spec.cpp)
 target_link_libraries(lvs_checkers PUBLIC lvs_model lvs_regex lvs_runner PRIVATE Boost::headers OpenSSL::SSL
-    PkgConfig::NGHTTP2)
+    PkgConfig::NGHTTP2 resolv)
 
 lvs_library(lvs_checkers_io io/run.cpp io/driver.cpp io/worker.cpp)
 target_link_libraries(lvs_checkers_io PUBLIC lvs_checkers)

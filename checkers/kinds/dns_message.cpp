@@ -6,6 +6,9 @@
 #include <algorithm>
 #include <array>
 
+#include <arpa/inet.h>
+#include <arpa/nameser.h>
+#include <cstring>
 #include "lvsd/base/base.hpp"
 
 namespace lvs::checkers::dns {
@@ -22,139 +25,100 @@ constexpr std::array<std::pair<std::string_view, RecordType>, 9> kTypes{{{"A", R
                                                                          {"SRV", RecordType::srv},
                                                                          {"TXT", RecordType::txt}}};
 constexpr std::array<std::string_view, 6> kRcodes{"NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED"};
-constexpr std::size_t kHeader = 12;
-constexpr unsigned kMaxRecords = 1024;  // bounds the work; an answer with more counts as truncated
+constexpr int kMaxRecords = 1024;  // bounds the work; an answer with more counts as truncated
 
-void put16(std::vector<std::uint8_t>& out, std::uint16_t value) {
-    out.push_back(static_cast<std::uint8_t>(value >> 8U));
-    out.push_back(static_cast<std::uint8_t>(value & 0xffU));
+using View = std::span<const std::uint8_t>;
+
+HEADER header_of(View message) {
+    HEADER out{};
+    std::memcpy(&out, message.data(), sizeof out);
+    return out;
 }
 
-bool put_name(std::vector<std::uint8_t>& out, std::string_view name) {
-    if (name.ends_with('.')) name.remove_suffix(1);
-    if (name.size() > 253) return false;
-    while (!name.empty()) {
-        const auto label = name.substr(0, name.find('.'));
-        if (label.empty() || label.size() > 63) return false;
-        out.push_back(static_cast<std::uint8_t>(label.size()));
-        out.insert(out.end(), label.begin(), label.end());
-        name.remove_prefix(std::min(name.size(), label.size() + 1));
-    }
-    out.push_back(0);
-    return true;
+std::uint8_t lower_case(std::uint8_t byte) {
+    return byte >= 'A' && byte <= 'Z' ? static_cast<std::uint8_t>(byte + 32) : byte;
 }
 
-// Reads a message from a given offset. Names may have compression pointers. After any error, ok() stays false.
-class Cursor {
-public:
-    Cursor(std::span<const std::uint8_t> message, std::size_t at) : message_(message), at_(at) {}
-    [[nodiscard]] bool ok() const { return ok_; }
-    [[nodiscard]] std::size_t at() const { return at_; }
-    void skip(std::size_t size) { static_cast<void>(bytes(size)); }
-
-    std::uint8_t number8() {
-        const auto byte = bytes(1);
-        return byte.empty() ? 0 : byte[0];
-    }
-    std::uint16_t number16() {
-        const auto high = number8();
-        return static_cast<std::uint16_t>(high << 8U | number8());
-    }
-    std::span<const std::uint8_t> bytes(std::size_t size) {
-        if (!ok_ || size > message_.size() - at_) {
-            ok_ = false;
-            return {};
-        }
-        at_ += size;
-        return message_.subspan(at_ - size, size);
-    }
-    // Returns a name in lower case, without a final dot. Pointers must point backwards, so they cannot loop.
-    std::string name() {
-        std::string out;
-        std::optional<std::size_t> resume;
-        auto limit = at_;
-        while (const auto length = number8()) {
-            if ((length & 0xc0U) == 0xc0U) {
-                const auto target = static_cast<std::size_t>((length & 0x3fU) << 8U | number8());
-                if (!resume) resume = at_;
-                if (target >= limit) ok_ = false;
-                limit = at_ = std::min(target, message_.size());
-            } else if (length > 63) {
-                ok_ = false;
-            } else {
-                append_label(out, bytes(length));
-            }
-            if (!ok_ || out.size() > 255) return fail_name();
-        }
-        if (resume) at_ = *resume;
-        return out;
-    }
-
-private:
-    static void append_label(std::string& out, std::span<const std::uint8_t> label) {
-        if (!out.empty()) out += '.';
-        for (const auto byte : label)
-            out += byte >= 'A' && byte <= 'Z' ? static_cast<char>(byte + 32) : static_cast<char>(byte);
-    }
-    std::string fail_name() {
-        ok_ = false;
-        return {};
-    }
-
-    std::span<const std::uint8_t> message_;
-    std::size_t at_;
-    bool ok_ = true;
-};
-
-std::string text_of(Cursor& in, std::size_t end) {
+// Joins strings that each begin with their length: the parts of a text, or the labels of a name.
+std::optional<std::string> joined(View data, std::string_view separator) {
     std::string out;
-    while (in.ok() && in.at() < end) {
-        const auto part = in.bytes(in.number8());
-        out.append(part.begin(), part.end());
+    while (!data.empty()) {
+        const std::size_t size = data.front();
+        if (size >= data.size()) return std::nullopt;
+        if (size != 0 && !out.empty()) out += separator;
+        out.append(reinterpret_cast<const char*>(data.data()) + 1, size);
+        data = data.subspan(size + 1);
     }
     return out;
 }
 
-std::string data_of(Cursor& in, RecordType type, std::size_t size) {
+// "10 mail.example.org": `count` numbers of 16 bits, and a name in lower case without a final dot.
+std::optional<std::string> numbers_and_name(const ns_msg& message, View data, std::size_t count) {
+    if (data.size() <= count * NS_INT16SZ) return std::nullopt;
+    std::string out;
+    for (std::size_t i = 0; i < count; ++i)
+        out += fmt::format("{} ", ns_get16(&data[i * NS_INT16SZ]));
+    std::array<std::uint8_t, NS_MAXCDNAME> name{};
+    if (ns_name_unpack(ns_msg_base(message), ns_msg_end(message), &data[count * NS_INT16SZ], name.data(), name.size()) <
+        0)
+        return std::nullopt;
+    std::ranges::transform(name, name.begin(), lower_case);
+    return out + joined(name, ".").value_or("");
+}
+
+std::optional<std::string> text_of(const ns_msg& message, RecordType type, View data) {
     switch (type) {
         case RecordType::a:
-        case RecordType::aaaa: {
-            const auto bytes = in.bytes(type == RecordType::a ? 4 : 16);
-            return bytes.empty() ? "" : to_string(IpAddress::from_bytes(bytes));
-        }
-        case RecordType::mx: {
-            const auto preference = in.number16();
-            return fmt::format("{} {}", preference, in.name());
-        }
-        case RecordType::srv: {
-            const auto priority = in.number16();
-            const auto weight = in.number16();
-            const auto port = in.number16();
-            return fmt::format("{} {} {} {}", priority, weight, port, in.name());
-        }
+        case RecordType::aaaa:
+            if (data.size() != (type == RecordType::a ? 4U : 16U)) return std::nullopt;
+            return to_string(IpAddress::from_bytes(data));
         case RecordType::txt:
-            return text_of(in, in.at() + size);
+            return joined(data, "");
+        case RecordType::mx:
+            return numbers_and_name(message, data, 1);
+        case RecordType::srv:
+            return numbers_and_name(message, data, 3);
         case RecordType::soa:
         case RecordType::ns:
         case RecordType::cname:
         case RecordType::ptr:
-            return in.name();
+            return numbers_and_name(message, data, 0);
     }
-    return "";
+    return std::nullopt;
 }
 
-// Appends the record when it has the asked type.
-void read_record(Cursor& in, RecordType wanted, Answer& answer) {
-    static_cast<void>(in.name());
-    const auto type = in.number16();
-    in.skip(6);  // class, time to live
-    const auto size = in.number16();
-    const auto data = in;
-    in.skip(size);
-    if (!in.ok() || type != static_cast<std::uint16_t>(wanted)) return;
-    auto reader = data;
-    auto text = data_of(reader, wanted, size);
-    if (reader.ok()) answer.records.push_back(std::move(text));
+// The message up to its last whole answer, because ns_initparse() refuses one that is cut off or padded. The answers
+// begin at the offset `end`.
+std::vector<std::uint8_t> whole_answers(View bytes, std::size_t end) {
+    auto header = header_of(bytes);
+    std::uint16_t count = 0;
+    for (; count < std::min<int>(ntohs(header.ancount), kMaxRecords); ++count) {
+        const int size = ns_skiprr(bytes.data() + end, bytes.data() + bytes.size(), ns_s_an, 1);
+        if (size < 0) break;
+        end += static_cast<std::size_t>(size);
+    }
+    header.ancount = htons(count);
+    header.nscount = 0;
+    header.arcount = 0;
+    std::vector<std::uint8_t> out(bytes.data(), bytes.data() + end);
+    std::memcpy(out.data(), &header, sizeof header);
+    return out;
+}
+
+// Appends the answers that have the asked type. Returns how many answers it could read, of any type.
+int read_records(View bytes, std::vector<std::string>& records) {
+    ns_msg message{};
+    ns_rr record{};
+    if (ns_initparse(bytes.data(), static_cast<int>(bytes.size()), &message) != 0) return 0;
+    if (ns_parserr(&message, ns_s_qd, 0, &record) != 0) return 0;
+    const auto asked = record.type;
+    int count = 0;
+    for (; ns_parserr(&message, ns_s_an, count, &record) == 0; ++count) {
+        if (record.type != asked) continue;
+        auto text = text_of(message, static_cast<RecordType>(asked), {record.rdata, record.rdlength});
+        if (text) records.push_back(std::move(*text));
+    }
+    return count;
 }
 
 }  // namespace
@@ -176,44 +140,37 @@ std::string rcode_name(std::uint8_t rcode) {
 }
 
 std::optional<std::vector<std::uint8_t>> encode_query(std::uint16_t id, std::string_view name, RecordType type) {
-    std::vector<std::uint8_t> out;
-    put16(out, id);
-    put16(out, 0x0100);  // recursion desired
-    put16(out, 1);       // one question
-    out.insert(out.end(), 6, 0);
-    if (!put_name(out, name)) return std::nullopt;
-    put16(out, static_cast<std::uint16_t>(type));
-    put16(out, 1);  // class IN
-    return out;
+    HEADER header{};
+    header.id = htons(id);
+    header.rd = 1;
+    header.qdcount = htons(1);
+    std::array<std::uint8_t, NS_HFIXEDSZ + NS_MAXCDNAME + NS_QFIXEDSZ> out{};
+    std::memcpy(out.data(), &header, sizeof header);
+    const int size = ns_name_compress(std::string(name).c_str(), &out[NS_HFIXEDSZ], NS_MAXCDNAME, nullptr, nullptr);
+    if (size < 0) return std::nullopt;
+    auto* const rest = out.data() + NS_HFIXEDSZ + size;
+    ns_put16(static_cast<unsigned>(type), rest);
+    ns_put16(ns_c_in, rest + NS_INT16SZ);
+    return std::vector<std::uint8_t>(out.data(), rest + NS_QFIXEDSZ);
 }
 
-Parsed parse_answer(std::span<const std::uint8_t> bytes, std::span<const std::uint8_t> query) {
-    Cursor in(bytes, 0);
-    Cursor asked(query, 0);
-    const auto id = in.number16();
-    const auto flags = in.number16();
-    const auto questions = in.number16();
-    const auto answers = in.number16();
-    in.skip(4);
-    if (!in.ok()) return {.match = Match::broken, .answer = {}};
-    if (id != asked.number16() || (flags & 0x8000U) == 0) return {.match = Match::other, .answer = {}};
-    Answer answer{
-        .is_truncated = (flags & 0x0200U) != 0, .rcode = static_cast<std::uint8_t>(flags & 0x0fU), .records = {}};
-    asked.skip(kHeader - 2);
-    const auto name = asked.name();
-    const auto type = asked.number16();
-    if (questions != 1) {  // servers that refuse may leave the question out
-        const bool refusal = questions == 0 && answer.rcode != 0;
-        return {.match = refusal ? Match::answer : Match::broken, .answer = std::move(answer)};
+Parsed parse_answer(View bytes, View query) {
+    if (bytes.size() < NS_HFIXEDSZ || query.size() < NS_HFIXEDSZ) return {Match::broken, {}};
+    const auto header = header_of(bytes);
+    if (header.id != header_of(query).id || header.qr == 0) return {Match::other, {}};
+    Answer answer{.is_truncated = header.tc != 0, .rcode = static_cast<std::uint8_t>(header.rcode), .records = {}};
+    if (header.qdcount == 0 && answer.rcode != 0) return {Match::answer, answer};  // a refusal may lack the question
+    const int size = ns_skiprr(bytes.data() + NS_HFIXEDSZ, bytes.data() + bytes.size(), ns_s_qd, 1);
+    if (ntohs(header.qdcount) != 1 || size < 0) return {Match::broken, {}};
+    const auto question = bytes.subspan(NS_HFIXEDSZ, static_cast<std::size_t>(size));
+    if (!std::ranges::equal(question, query.subspan(NS_HFIXEDSZ), {}, lower_case, lower_case))
+        return {Match::other, {}};
+    const int count = read_records(whole_answers(bytes, query.size()), answer.records);
+    if (count < ntohs(header.ancount)) {
+        if (count < kMaxRecords && !answer.is_truncated) return {Match::broken, {}};
+        answer.is_truncated = true;
     }
-    const bool same = in.name() == name && in.number16() == type && in.number16() == 1;
-    if (!in.ok()) return {.match = Match::broken, .answer = {}};
-    if (!same) return {.match = Match::other, .answer = {}};
-    for (unsigned i = 0; i < std::min<unsigned>(answers, kMaxRecords) && in.ok(); ++i)
-        read_record(in, static_cast<RecordType>(type), answer);
-    if (!in.ok() && !answer.is_truncated) return {.match = Match::broken, .answer = {}};
-    answer.is_truncated = answer.is_truncated || answers > kMaxRecords;
-    return {.match = Match::answer, .answer = std::move(answer)};
+    return {Match::answer, std::move(answer)};
 }
 
 }  // namespace lvs::checkers::dns

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// DNS messages as far as a check needs them (RFC 1035): one question out, the answer section in.
+// DNS messages as far as a check needs them (RFC 1035): one question out, the answer section in. The resolver
+// library of glibc reads the names and records.
 #pragma once
 
 #include <cstdint>

@@ -111,10 +111,19 @@ TEST(Dns, RefusesBrokenMessages) {
     for (std::size_t size = 0; size < whole.size(); ++size)
         EXPECT_NE(evaluate_dns(kWww, whole.substr(0, size)), "ok: got '192.0.2.80'");
     EXPECT_EQ(evaluate_dns(kWww, "short"), "failed: not a valid DNS response");
-    // A name that points at itself, or forwards.
-    for (const unsigned target : {33U, 40U, 255U})
+    // A name that points at itself, or out of the message.
+    for (const unsigned target : {33U, 45U, 255U})
         EXPECT_EQ(evaluate_dns(kWww, dns_answer(0, 1, bytes({0xc0, target, 0, 1, 0, 1, 0, 0, 0, 0, 0, 0}))),
                   "failed: not a valid DNS response");
+}
+
+TEST(Dns, ReadsAMessageThatIsTruncatedOrPadded) {
+    const auto cut = a_record(9).substr(0, 7);
+    EXPECT_EQ(evaluate_dns(kWww, dns_answer(0, 1, a_record(80) + cut)), "ok: got '192.0.2.80'");
+    EXPECT_EQ(evaluate_dns(kWww, dns_answer(0, 2, a_record(80) + cut)), "failed: not a valid DNS response");
+    EXPECT_EQ(evaluate_dns(kWww, dns_answer(0, 2, a_record(80) + cut, kId, kQuestion, 0x83)), "ok: got '192.0.2.80'");
+    EXPECT_EQ(evaluate_dns(kWww, dns_answer(0, 1, cut, kId, kQuestion, 0x83)),
+              "failed: expected '192.0.2.80', got a truncated response");
 }
 
 TEST(Dns, ReadsTheRecordTypes) {
