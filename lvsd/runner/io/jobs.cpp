@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <pwd.h>
-#include <sys/epoll.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -16,6 +15,7 @@
 #include <cerrno>
 #include <csignal>
 
+#include "lvsd/runtime/clock.hpp"
 #include "lvsd/runtime/exec_words.hpp"
 
 namespace lvs::runner {
@@ -26,6 +26,15 @@ namespace {
 constexpr Duration kUnkillable = std::chrono::seconds(1);
 constexpr rlim_t kUsualFiles = 1024;
 constexpr int kMaxReads = 64;  // reads of 4 KiB per turn, so that one program cannot starve the others
+
+using Descriptor = asio::posix::stream_descriptor;
+
+error_code adopt(Descriptor& descriptor, Fd& fd) {
+    error_code error;
+    descriptor.assign(fd.get(), error);
+    if (!error) static_cast<void>(fd.release());
+    return error;
+}
 
 struct Pipe {
     Fd read;
@@ -114,12 +123,12 @@ void append_tail(std::string& tail, std::string_view more, std::size_t most) {
     tail.replace(0, tail.size() - (CommandEnd::kMaxTail - kept.size()), kept);
 }
 
-void read_tail(Fd& fd, std::string& tail, std::size_t most = 0) {
+void read_tail(Descriptor& pipe, std::string& tail, std::size_t most = 0) {
     std::array<char, 4096> buffer;
-    for (int reads = 0; fd && reads < kMaxReads; ++reads) {
-        const auto size = read(fd.get(), buffer.data(), buffer.size());
+    for (int reads = 0; pipe.is_open() && reads < kMaxReads; ++reads) {
+        const auto size = read(pipe.native_handle(), buffer.data(), buffer.size());
         if (size < 0 && errno == EAGAIN) return;
-        if (size <= 0) return fd.reset();
+        if (size <= 0) return pipe.close();
         append_tail(tail, {buffer.data(), static_cast<std::size_t>(size)}, most);
     }
 }
@@ -127,13 +136,15 @@ void read_tail(Fd& fd, std::string& tail, std::size_t most = 0) {
 }  // namespace
 
 struct Jobs::Job {
+    explicit Job(asio::io_context& loop) : output(loop), errors(loop), process(loop) {}
+
     std::size_t max_output = 0;
     std::uint32_t id = 0;
     pid_t pid = 0;
-    Fd output{};
-    Fd errors{};
+    Descriptor output;
+    Descriptor errors;
     Fd trouble{};
-    Fd process{};  // pidfd
+    Descriptor process;  // pidfd
     Time started{};
     Time deadline{};
     bool is_killed = false;    // at its deadline
@@ -141,7 +152,7 @@ struct Jobs::Job {
     CommandEnd end{};
 };
 
-Jobs::Jobs(int epoll, Ended ended) : epoll_(epoll), ended_(std::move(ended)) {}
+Jobs::Jobs(asio::io_context& loop, Ended ended) : loop_(loop), ended_(std::move(ended)) {}
 
 Jobs::~Jobs() {
     for (const auto& [pid, job] : jobs_) {
@@ -151,7 +162,7 @@ Jobs::~Jobs() {
 }
 
 void Jobs::start(std::uint32_t id, const Command& command, Time now) {
-    auto job = std::make_unique<Job>();
+    auto job = std::make_unique<Job>(loop_);
     job->id = id;
     job->started = now;
     job->deadline = now + command.timeout;
@@ -180,17 +191,30 @@ Result<void> Jobs::launch(Job& job, const Command& command) {
     if (job.pid < 0) return fail_errno(errno, "fork");
     if (job.pid == 0)
         be_child(command, {input.get(), output->write.get(), errors->write.get(), trouble->write.get()}, runner);
-    job.output = std::move(output->read);
-    job.errors = std::move(errors->read);
     job.trouble = std::move(trouble->read);
-    job.process = Fd(static_cast<int>(syscall(SYS_pidfd_open, job.pid, 0)));
-    if (!job.process) return fail_errno(errno, "pidfd_open");
-    for (const auto* fd : {&job.output, &job.errors, &job.process}) {
-        epoll_event event{.events = EPOLLIN, .data = {}};
-        event.data.u64 = 0;
-        if (epoll_ctl(epoll_, EPOLL_CTL_ADD, fd->get(), &event) != 0) return fail_errno(errno, "epoll_ctl");
-    }
+    Fd process(static_cast<int>(syscall(SYS_pidfd_open, job.pid, 0)));
+    if (!process) return fail_errno(errno, "pidfd_open");
+    auto error = adopt(job.process, process);
+    if (!error) error = adopt(job.output, output->read);
+    if (!error) error = adopt(job.errors, errors->read);
+    if (error) return fail_errno(error.value(), "watch a program");
+    job.process.async_wait(Descriptor::wait_read, [this](error_code cancelled) {
+        if (!cancelled) reap(monotonic_now());
+    });
+    await_output(job, &Job::output);
+    await_output(job, &Job::errors);
     return {};
+}
+
+// The job can end while its handler is already in the queue.
+void Jobs::await_output(Job& job, Descriptor Job::*pipe) {
+    if (!(job.*pipe).is_open()) return;
+    (job.*pipe).async_wait(Descriptor::wait_read, [this, pipe, pid = job.pid](error_code error) {
+        const auto found = jobs_.find(pid);
+        if (error || found == jobs_.end()) return;
+        read_outputs(*found->second);
+        await_output(*found->second, pipe);
+    });
 }
 
 void Jobs::kill(std::uint32_t id) {
@@ -206,13 +230,6 @@ void Jobs::read_outputs(Job& job) const {
     read_tail(job.errors, job.end.errors);
 }
 
-void Jobs::update(Time now) {
-    for (const auto& [pid, job] : jobs_)
-        read_outputs(*job);
-    reap(now);
-}
-
-// Also reaps the orphans that this process inherited from the programs.
 void Jobs::reap(Time now) {
     for (;;) {
         siginfo_t info{};

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The work of the runner process: programs under way and files that are watched, on one epoll set. The rules
-// are in client.hpp. Owner: main.cpp, one thread. Nothing here waits but poll().
+// The work of the runner process: programs under way and files that are watched, on one event loop. The rules
+// are in client.hpp. Owner: main.cpp, one thread. Nothing here waits.
 #pragma once
 
 #include <sys/types.h>
@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "lvsd/runner/wire.hpp"
+#include "lvsd/runtime/asio.hpp"
 #include "lvsd/runtime/fd.hpp"
 
 namespace lvs::runner {
@@ -20,15 +21,15 @@ namespace lvs::runner {
 class Jobs {
 public:
     using Ended = std::function<void(std::uint32_t job, const CommandEnd&)>;
-    Jobs(int epoll, Ended ended);
+    Jobs(asio::io_context& loop, Ended ended);
     ~Jobs();
     Jobs(const Jobs&) = delete;
     Jobs& operator=(const Jobs&) = delete;
 
     void start(std::uint32_t job, const Command& command, Time now);
     void kill(std::uint32_t job);
-    // Reads the output of the programs, and reaps the programs that have ended.
-    void update(Time now);
+    // Reaps the programs that have ended, and the orphans that this process has inherited from them.
+    void reap(Time now);
     // The time between these two does not count for any deadline.
     void on_pause(Time begin, Time end);
     void on_deadlines(Time now);
@@ -38,11 +39,11 @@ public:
 private:
     struct Job;
     [[nodiscard]] Result<void> launch(Job& job, const Command& command);
+    void await_output(Job& job, asio::posix::stream_descriptor Job::*pipe);
     void read_outputs(Job& job) const;
-    void reap(Time now);
     void report(Job& job, CommandEnd::How how, int number, Time now);
 
-    int epoll_;
+    asio::io_context& loop_;
     Ended ended_;
     std::map<pid_t, std::unique_ptr<Job>> jobs_;
 };

@@ -6,7 +6,6 @@
 //
 //   lvsd-runner --parent PID
 #include <fcntl.h>
-#include <sys/epoll.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 
@@ -28,81 +27,69 @@ using namespace lvs::runner;
 
 constexpr int kLink = 3;
 constexpr Duration kHeartbeatInterval = std::chrono::seconds(1);
-constexpr int kUnfinishedPauseMs = 20;  // between two reads of a file that is being written
+constexpr std::chrono::milliseconds kUnfinishedPause{20};  // between two reads of a file that is being written
 // While programs run, the loop turns at least this often. If a turn takes much longer, the host stood still or was
 // overloaded. That is not the fault of the programs.
 constexpr std::chrono::milliseconds kTurn{100};
-constexpr std::uint64_t kLinkTag = 1;
-constexpr std::uint64_t kFilesTag = 2;
 constexpr std::size_t kMaxMessage = std::size_t{96} * 1024;
 
 class Process {
 public:
-    Result<void> open() {
-        epoll_ = Fd(epoll_create1(EPOLL_CLOEXEC));
-        if (!epoll_) return fail_errno(errno, "epoll_create1");
-        jobs_.emplace(epoll_.get(), [this](std::uint32_t job, const CommandEnd& end) {
-            send_to_daemon(wire::Ended{job, end});
-        });
+    // Returns when the link closes.
+    Result<void> run() {
         const auto inotify = files_.open();
         if (!inotify) return std::unexpected(inotify.error());
-        add(*inotify, EPOLLIN, kFilesTag);
-        add(kLink, EPOLLIN, kLinkTag);
+        error_code error;
+        inotify_.assign(fcntl(*inotify, F_DUPFD_CLOEXEC, 0), error);
+        if (!error) link_.assign(kLink, error);
+        if (error) return fail_errno(error.value(), "watch the link and the files");
         send_to_daemon(wire::Hello{});
+        await_input(link_, &Process::read_link);
+        await_input(inotify_, &Process::read_files);
+        turn();
+        loop_.run();
         return {};
     }
 
-    void run() {
-        for (auto last = monotonic_now(); !is_over_;) {
-            poll();
-            const auto now = monotonic_now();
-            if (now - last > 2 * kTurn) jobs_->on_pause(last + kTurn, now);
-            last = now;
-            jobs_->on_deadlines(now);
-            jobs_->update(now);
-            if (now >= next_heartbeat_) beat(now);
-        }
-    }
-
 private:
-    void add(int fd, std::uint32_t events, std::uint64_t tag) const {
-        epoll_event event{.events = events, .data = {}};
-        event.data.u64 = tag;
-        LVS_ASSERT(epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, fd, &event) == 0);
+    void await_input(asio::posix::stream_descriptor& source, void (Process::*read)()) {
+        source.async_wait(asio::posix::stream_descriptor::wait_read, [this, &source, read](error_code error) {
+            if (error) return loop_.stop();
+            (this->*read)();
+            turn();
+            await_input(source, read);
+        });
     }
 
-    void poll() {
-        const auto longest = files_.read_unfinished() ? kUnfinishedPauseMs
-                             : jobs_->running() != 0  ? kTurn.count()
-                                                      : 1000;
-        const auto next = std::min(next_heartbeat_, jobs_->next_deadline().value_or(next_heartbeat_));
-        const auto wait = std::chrono::ceil<std::chrono::milliseconds>(next - monotonic_now()).count();
-        std::array<epoll_event, 64> events;
-        const int count = epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()),
-                                     static_cast<int>(std::clamp<std::int64_t>(wait, 0, longest)));
-        for (int i = 0; i < count; ++i) {
-            const auto tag = events.at(static_cast<std::size_t>(i)).data.u64;
-            if (tag == kFilesTag) files_.on_readable();
-            if (tag == kLinkTag) on_link();
-        }
+    // Does the work that is due, and sets the timer.
+    void turn() {
+        const auto now = monotonic_now();
+        if (now - last_turn_ > 2 * kTurn) jobs_.on_pause(last_turn_ + kTurn, now);
+        last_turn_ = now;
+        jobs_.reap(now);
+        jobs_.on_deadlines(now);
+        if (now >= next_heartbeat_) beat(now);
+
+        auto next = std::min(next_heartbeat_, jobs_.next_deadline().value_or(next_heartbeat_));
+        if (jobs_.running() != 0) next = std::min(next, now + kTurn);
+        if (files_.read_unfinished()) next = std::min(next, now + kUnfinishedPause);
+        timer_.expires_after(next - monotonic_now());
+        timer_.async_wait([this](error_code error) {
+            if (!error) turn();
+        });
     }
 
-    void on_link() {
-        flush();
+    void read_files() { files_.on_readable(); }
+
+    void read_link() {
         static std::array<std::uint8_t, kMaxMessage + 1> buffer;
         std::vector<Fd> nothing;
         for (;;) {
             const auto size = receive_message(kLink, buffer, nothing);
             if (size < 0 && (errno == EAGAIN || errno == EINTR)) return;
-            if (size <= 0) {
-                is_over_ = true;
-                return;
-            }
+            if (size <= 0) return loop_.stop();
             const auto message = wire::decode_to_runner({buffer.data(), static_cast<std::size_t>(size)});
-            if (!message) {
-                is_over_ = true;
-                return;
-            }
+            if (!message) return loop_.stop();
             handle(*message);
         }
     }
@@ -110,11 +97,11 @@ private:
     void handle(const wire::ToRunner& message) {
         if (const auto* start = std::get_if<wire::Start>(&message)) {
             if (validate(start->command))
-                jobs_->start(start->job, start->command, monotonic_now());
+                jobs_.start(start->job, start->command, monotonic_now());
             else
                 send_to_daemon(wire::Ended{start->job, {.how = CommandEnd::How::not_started, .number = EINVAL}});
         } else if (const auto* kill = std::get_if<wire::Kill>(&message)) {
-            jobs_->kill(kill->job);
+            jobs_.kill(kill->job);
         } else if (const auto* watch = std::get_if<wire::Watch>(&message)) {
             if (watch->path.starts_with('/')) files_.watch(watch->watch, watch->path);
         } else {
@@ -131,32 +118,28 @@ private:
     // The queue is bounded by what the daemon has asked for.
     void send_to_daemon(const wire::FromRunner& message) {
         unsent_.push_back(wire::encode(message));
-        flush();
+        if (unsent_.size() == 1) flush();  // otherwise flush() waits for room already
     }
 
     void flush() {
-        while (!unsent_.empty()) {
-            if (send_message(kLink, unsent_.front()) < 0) {
-                if (errno != EAGAIN && errno != ENOBUFS) is_over_ = true;
-                break;
-            }
+        while (!unsent_.empty() && send_message(kLink, unsent_.front()) >= 0)
             unsent_.pop_front();
-        }
-        if (const bool full = !unsent_.empty(); full != std::exchange(is_full_, full)) {
-            epoll_event event{.events = EPOLLIN, .data = {}};
-            if (full) event.events |= EPOLLOUT;
-            event.data.u64 = kLinkTag;
-            LVS_ASSERT(epoll_ctl(epoll_.get(), EPOLL_CTL_MOD, kLink, &event) == 0);
-        }
+        if (unsent_.empty()) return;
+        if (errno != EAGAIN && errno != ENOBUFS) return loop_.stop();
+        link_.async_wait(asio::posix::stream_descriptor::wait_write, [this](error_code error) {
+            if (error) return loop_.stop();
+            flush();
+        });
     }
 
-    Fd epoll_;
-    std::optional<Jobs> jobs_;
+    asio::io_context loop_{1};
+    asio::posix::stream_descriptor link_{loop_}, inotify_{loop_};
+    asio::steady_timer timer_{loop_};
+    Jobs jobs_{loop_, [this](std::uint32_t job, const CommandEnd& end) { send_to_daemon(wire::Ended{job, end}); }};
     Files files_{[this](std::uint32_t watch, const WatchedFile& file) { send_to_daemon(wire::FileRead{watch, file}); }};
     std::deque<wire::Bytes> unsent_;
     Time next_heartbeat_{};
-    bool is_full_ = false;
-    bool is_over_ = false;
+    Time last_turn_ = monotonic_now();
 };
 
 bool is_link(int fd) {
@@ -177,10 +160,9 @@ int main(int argc, char** argv) {
     static_cast<void>(prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0));
     fcntl(kLink, F_SETFD, FD_CLOEXEC);
     Process process;
-    if (const auto opened = process.open(); !opened) {
-        std::fprintf(stderr, "lvsd-runner: %s\n", lvs::to_string(opened.error()).c_str());
+    if (const auto ran = process.run(); !ran) {
+        std::fprintf(stderr, "lvsd-runner: %s\n", lvs::to_string(ran.error()).c_str());
         return 1;
     }
-    process.run();
     return 0;
 }
