@@ -7,8 +7,9 @@ lvs_library(lvs_runtime blocking_worker.cpp clock.cpp files.cpp line_queue.cpp p
 target_link_libraries(lvs_runtime PUBLIC lvs_base Threads::Threads Boost::headers PRIVATE PkgConfig::SYSTEMD lvs_netlink)
 
 # Apart from lvs_runtime, so that only its users link libnl.
-pkg_check_modules(LIBNL REQUIRED IMPORTED_TARGET libnl-3.0)
-lvs_library(lvs_netlink netlink.cpp)
+pkg_check_modules(LIBNL REQUIRED IMPORTED_TARGET libnl-3.0 libnl-route-3.0)
+lvs_apart(rtnetlink.cpp)  # likewise for libnl-route
+lvs_library(lvs_netlink netlink.cpp rtnetlink.cpp)
 target_link_libraries(lvs_netlink PUBLIC lvs_base PkgConfig::LIBNL)
 
 # For processes without privileges, which link nothing else of this folder.

@@ -12,65 +12,32 @@
 #include <filesystem>
 #include <fstream>
 
-#include "lvsd/runtime/netlink.hpp"
+#include "lvsd/runtime/rtnetlink.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs {
 namespace {
 
-netlink::Bytes question_about(const IpAddress& address, unsigned flags) {
-    rtmsg route{};
-    route.rtm_family = address.is_v4() ? AF_INET : AF_INET6;
-    route.rtm_dst_len = address.max_prefix_length();
-    route.rtm_flags = flags;
-    const auto message = netlink::make_message(RTM_GETROUTE, 0, route);
-    nla_put(message.get(), RTA_DST, static_cast<int>(address.bytes().size()), address.bytes().data());
-    return netlink::bytes_of(message);
+// Null: there is no route. libnl has no builder for this request.
+netlink::Route find_route(const IpAddress& address, unsigned flags) {
+    rtmsg header{};
+    header.rtm_family = address.is_v4() ? AF_INET : AF_INET6;
+    header.rtm_dst_len = address.max_prefix_length();
+    header.rtm_flags = flags;
+    const auto request = netlink::make_message(RTM_GETROUTE, 0, header);
+    nla_put_addr(request.get(), RTA_DST, netlink::make_address(address).get());
+    netlink::Socket socket;
+    netlink::Route route;
+    if (socket.open({.buffer = 4096}))
+        socket.request(netlink::bytes_of(request),
+                       [&route](nlmsghdr& answer) { route = netlink::parse_route(answer); });
+    return route;
 }
 
-void add(Route& route, std::uint32_t index) {
+std::optional<std::string> interface_of(rtnl_nexthop* hop) {
     char name[IF_NAMESIZE];
-    if (if_indextoname(index, name) != nullptr) route.interfaces.emplace_back(name);
-}
-
-void add_several(Route& route, nlattr* attribute) {
-    auto* hop = static_cast<rtnexthop*>(nla_data(attribute));
-    for (int left = nla_len(attribute); RTNH_OK(hop, left);) {
-        add(route, static_cast<std::uint32_t>(hop->rtnh_ifindex));
-        left -= static_cast<int>(RTNH_ALIGN(hop->rtnh_len));
-        hop = RTNH_NEXT(hop);
-    }
-}
-
-std::optional<Route> read_answer(nlmsghdr* answer) {
-    nlattr* attributes[RTA_MAX + 1] = {};
-    if (answer->nlmsg_type != RTM_NEWROUTE || nlmsg_parse(answer, sizeof(rtmsg), attributes, RTA_MAX, nullptr) < 0)
-        return std::nullopt;
-    const auto* route = static_cast<const rtmsg*>(nlmsg_data(answer));
-    Route out{.is_local = route->rtm_type == RTN_LOCAL, .interfaces = {}};
-    if (auto* one = attributes[RTA_OIF]) add(out, nla_get_u32(one));
-    if (auto* several = attributes[RTA_MULTIPATH]) add_several(out, several);
-    return out;
-}
-
-std::optional<IpAddress> address_in(const nlattr* attribute, int skipped = 0) {
-    const int size = attribute == nullptr ? 0 : nla_len(attribute) - skipped;
-    if (size != 4 && size != 16) return std::nullopt;
-    return IpAddress::from_bytes(
-        {static_cast<const std::uint8_t*>(nla_data(attribute)) + skipped, static_cast<std::size_t>(size)});
-}
-
-std::optional<NextHop> read_next_hop(nlmsghdr* answer) {
-    nlattr* attributes[RTA_MAX + 1] = {};
-    if (answer->nlmsg_type != RTM_NEWROUTE || nlmsg_parse(answer, sizeof(rtmsg), attributes, RTA_MAX, nullptr) < 0)
-        return std::nullopt;
-    char name[IF_NAMESIZE];
-    const auto source = address_in(attributes[RTA_PREFSRC]);
-    if (!source || attributes[RTA_OIF] == nullptr || if_indextoname(nla_get_u32(attributes[RTA_OIF]), name) == nullptr)
-        return std::nullopt;
-    const auto gateway = address_in(attributes[RTA_GATEWAY]);
-    const auto length = source->max_prefix_length();
-    return NextHop{name, gateway ? gateway : address_in(attributes[RTA_VIA], sizeof(rtvia)), *source, length};
+    if (if_indextoname(static_cast<unsigned>(rtnl_route_nh_get_ifindex(hop)), name) == nullptr) return std::nullopt;
+    return name;
 }
 
 int setting(const std::string& interface, const char* name) {
@@ -85,12 +52,12 @@ bool accepts(const std::string& interface) {
 
 // Asks for the FIB entry. The resolved route would name `lo` for every address of this host.
 std::optional<Route> ask_for_route(const IpAddress& address) {
-    netlink::Socket socket;
-    std::optional<Route> route;
-    if (socket.open({.buffer = 4096}))
-        socket.request(question_about(address, RTM_F_FIB_MATCH),
-                       [&route](nlmsghdr& answer) { route = read_answer(&answer); });
-    return route;
+    const auto entry = find_route(address, RTM_F_FIB_MATCH);
+    if (!entry) return std::nullopt;
+    Route out{.is_local = rtnl_route_get_type(entry.get()) == RTN_LOCAL, .interfaces = {}};
+    for (int i = 0; i < rtnl_route_get_nnexthops(entry.get()); ++i)
+        if (const auto name = interface_of(rtnl_route_nexthop_n(entry.get(), i))) out.interfaces.push_back(*name);
+    return out;
 }
 
 bool is_on(const std::string& path) {
@@ -105,16 +72,18 @@ std::optional<Route> route_to(const IpAddress& address) {
 }
 
 std::optional<NextHop> next_hop_to(const IpAddress& address) {
-    netlink::Socket socket;
-    std::optional<NextHop> hop;
-    if (socket.open({.buffer = 4096}))
-        socket.request(question_about(address, 0), [&hop](nlmsghdr& answer) { hop = read_next_hop(&answer); });
-    if (!hop) return hop;
-    socket.request(question_about(hop->gateway.value_or(address), RTM_F_FIB_MATCH), [&hop](nlmsghdr& answer) {
-        if (answer.nlmsg_type == RTM_NEWROUTE)
-            hop->link_length = static_cast<const rtmsg*>(nlmsg_data(&answer))->rtm_dst_len;
-    });
-    return hop;
+    const auto route = find_route(address, 0);
+    auto* hop = route ? rtnl_route_nexthop_n(route.get(), 0) : nullptr;
+    if (hop == nullptr) return std::nullopt;
+    const auto interface = interface_of(hop);
+    const auto source = netlink::ip_address_of(rtnl_route_get_pref_src(route.get()));
+    if (!interface || !source) return std::nullopt;
+    auto gateway = netlink::ip_address_of(rtnl_route_nh_get_gateway(hop));
+    if (!gateway) gateway = netlink::ip_address_of(rtnl_route_nh_get_via(hop));  // it has the other family
+    NextHop out{*interface, gateway, *source, source->max_prefix_length()};
+    if (const auto entry = find_route(gateway.value_or(address), RTM_F_FIB_MATCH))
+        out.link_length = static_cast<std::uint8_t>(nl_addr_get_prefixlen(rtnl_route_get_dst(entry.get())));
+    return out;
 }
 
 bool is_local_address(const IpAddress& address) {

@@ -18,6 +18,7 @@
 #include <ranges>
 
 #include "lvsd/base/hash.hpp"
+#include "lvsd/runtime/rtnetlink.hpp"
 
 namespace lvs::vrrp::io {
 
@@ -28,18 +29,13 @@ constexpr std::size_t kChunk = 64;
 constexpr std::uint32_t kRouteMetric = 4096;
 
 using Addr = std::unique_ptr<rtnl_addr, Freer<rtnl_addr_put>>;
-using NlAddr = std::unique_ptr<nl_addr, Freer<nl_addr_put>>;
 
 Addr make_address(int index, const model::VirtualAddress& prefix) {
-    const auto bytes = prefix.address.bytes();
-    const int family = prefix.address.is_v4() ? AF_INET : AF_INET6;
-    NlAddr local(nl_addr_build(family, bytes.data(), bytes.size()));
     Addr address(rtnl_addr_alloc());
-    LVS_ASSERT(local != nullptr && address != nullptr);
-    nl_addr_set_prefixlen(local.get(), prefix.length);
+    LVS_ASSERT(address != nullptr);
     rtnl_addr_set_ifindex(address.get(), index);
-    rtnl_addr_set_local(address.get(), local.get());
-    if (family == AF_INET6) {
+    rtnl_addr_set_local(address.get(), netlink::make_address(prefix).get());
+    if (prefix.address.is_v6()) {
         // No duplicate address detection, because the old master may still have the address. The address is deprecated,
         // so that the kernel does not choose it as a source.
         if (!prefix.dad) rtnl_addr_set_flags(address.get(), IFA_F_NODAD);
@@ -51,21 +47,16 @@ Addr make_address(int index, const model::VirtualAddress& prefix) {
 }
 
 netlink::Bytes add_message(int index, const model::VirtualAddress& prefix, bool on_device) {
-    nl_msg* raw = nullptr;
     const auto address = make_address(index, prefix);
-    rtnl_addr_build_add_request(address.get(), NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL, &raw);
-    LVS_ASSERT(raw != nullptr);
-    nla_put_u8(raw, IFA_PROTO, kAddressMark);  // unknown to kernels before 5.18, which ignore it
-    if (on_device) nla_put_u32(raw, IFA_RT_PRIORITY, kRouteMetric);
-    return netlink::bytes_of(netlink::Message(raw));
+    const auto message = netlink::build(rtnl_addr_build_add_request, address.get(), NLM_F_EXCL);
+    nla_put_u8(message.get(), IFA_PROTO, kAddressMark);  // unknown to kernels before 5.18, which ignore it
+    if (on_device) nla_put_u32(message.get(), IFA_RT_PRIORITY, kRouteMetric);
+    return netlink::bytes_of(message);
 }
 
 netlink::Bytes remove_message(int index, const Prefix& prefix) {
-    nl_msg* raw = nullptr;
     const auto address = make_address(index, prefix);
-    rtnl_addr_build_delete_request(address.get(), NLM_F_REQUEST | NLM_F_ACK, &raw);
-    LVS_ASSERT(raw != nullptr);
-    return netlink::bytes_of(netlink::Message(raw));
+    return netlink::bytes_of(netlink::build(rtnl_addr_build_delete_request, address.get(), 0));
 }
 
 }  // namespace

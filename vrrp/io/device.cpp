@@ -8,14 +8,16 @@
 #include <linux/rtnetlink.h>
 #include <net/if.h>
 #include <netlink/attr.h>
-#include <netlink/msg.h>
+#include <netlink/route/link/inet.h>
+#include <netlink/route/link/inet6.h>
+#include <netlink/route/link/macvlan.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
-#include <cstring>
 
 #include "lvsd/runtime/interface.hpp"
+#include "lvsd/runtime/rtnetlink.hpp"
 
 namespace lvs::vrrp::io {
 
@@ -23,14 +25,41 @@ namespace {
 
 constexpr ArpSettings kArp{.ignore = 1, .announce = 2};
 
-netlink::Message link_message(int type, int flags, int index) {
-    ifinfomsg body{};
-    body.ifi_index = index;
-    return netlink::make_message(type, flags, body);
+// Returns 0 or an errno.
+int transact(netlink::Socket& socket, const netlink::Message& message) {
+    return socket.request(netlink::bytes_of(message)).error;
 }
 
-nlattr* link_attribute(netlink::Bytes& link, int which) {
-    return nlmsg_find_attr(reinterpret_cast<nlmsghdr*>(link.data()), sizeof(ifinfomsg), which);
+// `link` has its index, and only the attributes that change.
+int change_link(netlink::Socket& socket, const netlink::Link& link) {
+    return transact(socket, netlink::build(rtnl_link_build_change_request, link.get(), link.get(), 0));
+}
+
+// The error is an errno.
+std::expected<netlink::Link, int> read_link(netlink::Socket& socket, int index) {
+    if (index <= 0) return std::unexpected(ENODEV);
+    ifinfomsg header{};
+    header.ifi_index = index;
+    // The builder of libnl would also ask for the virtual functions of the card, which is slow.
+    const auto request = netlink::make_message(RTM_GETLINK, 0, header);
+    nla_put_u32(request.get(), IFLA_EXT_MASK, RTEXT_FILTER_SKIP_STATS);
+    netlink::Link link;
+    const auto answer =
+        socket.request(netlink::bytes_of(request), [&link](nlmsghdr& reply) { link = netlink::parse_link(reply); });
+    if (!link) return std::unexpected(answer.error != 0 ? answer.error : ENODATA);
+    return link;
+}
+
+bool is_vrf(netlink::Socket& socket, int index) {
+    const auto link = read_link(socket, index);
+    const char* kind = link ? rtnl_link_get_type(link->get()) : nullptr;
+    return kind != nullptr && std::string_view(kind) == "vrf";
+}
+
+int generate_no_address(netlink::Socket& socket, int index) {
+    const auto link = netlink::make_link(index);
+    rtnl_link_inet6_set_addr_gen_mode(link.get(), IN6_ADDR_GEN_MODE_NONE);
+    return change_link(socket, link);
 }
 
 // An interface name has at most 15 characters. A large interface index needs the short form.
@@ -62,9 +91,14 @@ std::uint32_t reverse_path_filter(std::uint32_t parent) {
     return std::max(all, parent) == 1 ? 2 : parent;
 }
 
-std::uint32_t setting(const std::vector<std::uint32_t>& settings, int which) {
-    const auto place = static_cast<std::size_t>(which - 1);
-    return place < settings.size() ? settings[place] : 0;
+// `which`: IPV4_DEVCONF_*.
+std::uint32_t setting(rtnl_link* link, unsigned which) {
+    std::uint32_t value = 0;
+    return rtnl_link_inet_get_conf(link, which, &value) == 0 ? value : 0;
+}
+
+ArpSettings arp_settings(rtnl_link* link) {
+    return {.ignore = setting(link, IPV4_DEVCONF_ARP_IGNORE), .announce = setting(link, IPV4_DEVCONF_ARP_ANNOUNCE)};
 }
 
 }  // namespace
@@ -97,15 +131,12 @@ Result<void> MacvlanManager::open() {
 
 int MacvlanManager::ensure(Device& device) {
     if (device.index != 0) return 0;
+    const auto parent = read_link(netlink_, device.parent);
+    if (!parent) return parent.error();
     if (const int error = create(device); error != 0) return error;
-    std::vector<std::uint32_t> settings;
-    int error = take_parent(device, settings);
-    const auto alias =
-        device.family == Family::ipv4 ? to_alias(parents_[device.parent].before) : std::string("lvsd vrrp");
+    take_parent(device, arp_settings(parent->get()));
     // Set the alias first, so that the next lvsd can restore the parent's settings after a crash.
-    const int configured = configure(device, alias, reverse_path_filter(setting(settings, IPV4_DEVCONF_RP_FILTER)),
-                                     setting(settings, IPV4_DEVCONF_FORWARDING), vrf_of(device.parent));
-    if (error == 0) error = configured;
+    int error = configure(device, parent->get());
     if (error == 0) error = configure_ipv6(device);
     if (error == 0 && device.family == Family::ipv4) error = write_settings(device.parent, kArp);
     if (error != 0) destroy(device);
@@ -118,11 +149,12 @@ int MacvlanManager::set_up(const Device& device, bool up) {
 }
 
 int MacvlanManager::set_up(int index, bool up) {
-    const auto message = link_message(RTM_NEWLINK, 0, index);
-    auto* body = static_cast<ifinfomsg*>(nlmsg_data(nlmsg_hdr(message.get())));
-    body->ifi_change = IFF_UP;
-    body->ifi_flags = up ? IFF_UP : 0;
-    return transact(message);
+    const auto link = netlink::make_link(index);
+    if (up)
+        rtnl_link_set_flags(link.get(), IFF_UP);
+    else
+        rtnl_link_unset_flags(link.get(), IFF_UP);
+    return change_link(netlink_, link);
 }
 
 void MacvlanManager::destroy(Device& device) {
@@ -150,40 +182,34 @@ int MacvlanManager::create(Device& device) {
         taken_.insert(device.index = existing);
         return 0;
     }
-    const auto message = link_message(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, 0);
-    auto* m = message.get();
     const auto mac = virtual_mac(device.family, device.vrid);
-    nla_put_string(m, IFLA_IFNAME, device.name.c_str());
-    nla_put_u32(m, IFLA_LINK, static_cast<std::uint32_t>(device.parent));
-    nla_put(m, IFLA_ADDRESS, static_cast<int>(mac.size()), mac.data());
-    nla_put_u32(m, IFLA_GROUP, kDeviceMark);
-    auto* info = nla_nest_start(m, IFLA_LINKINFO);
-    nla_put_string(m, IFLA_INFO_KIND, "macvlan");
-    auto* data = nla_nest_start(m, IFLA_INFO_DATA);
-    nla_put_u32(m, IFLA_MACVLAN_MODE, MACVLAN_MODE_BRIDGE);
-    nla_nest_end(m, data);
-    nla_nest_end(m, info);
-    if (const int error = transact(message); error != 0) return error;
+    const netlink::Address address(nl_addr_build(AF_LLC, mac.data(), mac.size()));
+    const netlink::Link link(rtnl_link_macvlan_alloc());
+    LVS_ASSERT(address != nullptr && link != nullptr);
+    rtnl_link_set_name(link.get(), device.name.c_str());
+    rtnl_link_set_link(link.get(), device.parent);
+    rtnl_link_set_addr(link.get(), address.get());
+    rtnl_link_set_group(link.get(), kDeviceMark);
+    rtnl_link_macvlan_set_mode(link.get(), MACVLAN_MODE_BRIDGE);
+    const auto request = netlink::build(rtnl_link_build_add_request, link.get(), NLM_F_CREATE | NLM_F_EXCL);
+    if (const int error = transact(netlink_, request); error != 0) return error;
     device.index = static_cast<int>(interface_index(device.name));
     return device.index == 0 ? ENODEV : 0;
 }
 
-int MacvlanManager::configure(const Device& device, const std::string& alias, std::uint32_t rp_filter,
-                              std::uint32_t forwarding, std::uint32_t vrf) {
-    const auto message = link_message(RTM_SETLINK, 0, device.index);
-    auto* m = message.get();
-    nla_put_string(m, IFLA_IFALIAS, alias.c_str());
-    if (vrf != 0) nla_put_u32(m, IFLA_MASTER, vrf);
-    auto* families = nla_nest_start(m, IFLA_AF_SPEC);
-    auto* inet = nla_nest_start(m, AF_INET);
-    auto* conf = nla_nest_start(m, IFLA_INET_CONF);
-    nla_put_u32(m, IPV4_DEVCONF_RP_FILTER, rp_filter);
-    nla_put_u32(m, IPV4_DEVCONF_FORWARDING, forwarding);
-    nla_put_u32(m, IPV4_DEVCONF_ARP_IGNORE, 1);
-    nla_nest_end(m, conf);
-    nla_nest_end(m, inet);
-    nla_nest_end(m, families);
-    return transact(message);
+int MacvlanManager::configure(const Device& device, rtnl_link* parent) {
+    const auto link = netlink::make_link(device.index);
+    const auto alias =
+        device.family == Family::ipv4 ? to_alias(parents_[device.parent].before) : std::string("lvsd vrrp");
+    rtnl_link_set_ifalias(link.get(), alias.c_str());
+    // In the parent's VRF, the kernel looks up the addresses of the device in the same table.
+    const int master = rtnl_link_get_master(parent);
+    if (is_vrf(netlink_, master)) rtnl_link_set_master(link.get(), master);
+    const auto rp_filter = reverse_path_filter(setting(parent, IPV4_DEVCONF_RP_FILTER));
+    rtnl_link_inet_set_conf(link.get(), IPV4_DEVCONF_RP_FILTER, rp_filter);
+    rtnl_link_inet_set_conf(link.get(), IPV4_DEVCONF_FORWARDING, setting(parent, IPV4_DEVCONF_FORWARDING));
+    rtnl_link_inet_set_conf(link.get(), IPV4_DEVCONF_ARP_IGNORE, 1);
+    return change_link(netlink_, link);
 }
 
 // Turns off address generation and router advertisements, and all of IPv6 on a device for IPv4. A kernel without IPv6
@@ -199,39 +225,24 @@ int MacvlanManager::configure_ipv6(const Device& device) {
     for (const auto& [name, value] : values) {
         const int error = write_sysctl(directory + name, value);
         if (error != 0 && error != ENOENT)
-            return device.family == Family::ipv4 ? generate_no_address(device.index) : error;
+            return device.family == Family::ipv4 ? generate_no_address(netlink_, device.index) : error;
     }
     return 0;
 }
 
-int MacvlanManager::generate_no_address(int index) {
-    const auto message = link_message(RTM_SETLINK, 0, index);
-    auto* m = message.get();
-    auto* families = nla_nest_start(m, IFLA_AF_SPEC);
-    auto* inet6 = nla_nest_start(m, AF_INET6);
-    nla_put_u8(m, IFLA_INET6_ADDR_GEN_MODE, IN6_ADDR_GEN_MODE_NONE);
-    nla_nest_end(m, inet6);
-    nla_nest_end(m, families);
-    return transact(message);
-}
-
 int MacvlanManager::remove(int index) {
-    const auto message = link_message(RTM_DELLINK, 0, index);
-    return transact(message);
+    return transact(netlink_, netlink::build(rtnl_link_build_delete_request, netlink::make_link(index).get()));
 }
 
 // ---- the interface below ----------------------------------------------------------------------------------
 
-int MacvlanManager::take_parent(const Device& device, std::vector<std::uint32_t>& settings) {
-    const int error = read_settings(device.parent, settings);
-    if (device.family != Family::ipv4) return error;
+void MacvlanManager::take_parent(const Device& device, const ArpSettings& present) {
+    if (device.family != Family::ipv4) return;
     auto& parent = parents_[device.parent];
-    if (parent.users++ != 0) return error;
-    parent.before = {.ignore = setting(settings, IPV4_DEVCONF_ARP_IGNORE),
-                     .announce = setting(settings, IPV4_DEVCONF_ARP_ANNOUNCE)};
+    if (parent.users++ != 0) return;
+    parent.before = present;
     for (const auto& left : left_)  // a former lvsd has changed them already
         if (left.parent == device.parent) parent.before = from_alias(left.alias).value_or(parent.before);
-    return error;
 }
 
 void MacvlanManager::leave_parent(const Device& device) {
@@ -243,76 +254,26 @@ void MacvlanManager::leave_parent(const Device& device) {
 
 // Restores only the settings that still have the values that lvsd set.
 void MacvlanManager::restore(int parent, const ArpSettings& before) {
-    std::vector<std::uint32_t> settings;
-    if (read_settings(parent, settings) != 0) return;
-    const ArpSettings now{.ignore = setting(settings, IPV4_DEVCONF_ARP_IGNORE),
-                          .announce = setting(settings, IPV4_DEVCONF_ARP_ANNOUNCE)};
+    const auto link = read_link(netlink_, parent);
+    if (!link) return;
+    const auto now = arp_settings(link->get());
     (void)write_settings(parent, {.ignore = now.ignore == kArp.ignore ? before.ignore : now.ignore,
                                   .announce = now.announce == kArp.announce ? before.announce : now.announce});
 }
 
-int MacvlanManager::read_link(int index) {
-    const auto message = link_message(RTM_GETLINK, 0, index);
-    nla_put_u32(message.get(), IFLA_EXT_MASK, RTEXT_FILTER_SKIP_STATS);
-    link_.clear();
-    const auto answer = netlink_.request(netlink::bytes_of(message), [this](nlmsghdr& reply) {
-        if (reply.nlmsg_type == RTM_NEWLINK) link_ = netlink::bytes_of(reply);
-    });
-    return answer.error == 0 && link_.empty() ? ENODATA : answer.error;
-}
-
-int MacvlanManager::read_settings(int index, std::vector<std::uint32_t>& settings) {
-    if (const int error = read_link(index); error != 0) return error;
-    auto* families = link_attribute(link_, IFLA_AF_SPEC);
-    auto* inet =
-        families == nullptr ? nullptr : nla_find(static_cast<nlattr*>(nla_data(families)), nla_len(families), AF_INET);
-    auto* conf =
-        inet == nullptr ? nullptr : nla_find(static_cast<nlattr*>(nla_data(inet)), nla_len(inet), IFLA_INET_CONF);
-    if (conf == nullptr) return ENODATA;
-    settings.resize(static_cast<std::size_t>(nla_len(conf)) / sizeof(std::uint32_t));
-    std::memcpy(settings.data(), nla_data(conf), settings.size() * sizeof(std::uint32_t));
-    return 0;
-}
-
-// Returns the index of the interface's VRF, or 0. The device must join the same VRF, so that the kernel looks up its
-// addresses in the same table.
-std::uint32_t MacvlanManager::vrf_of(int index) {
-    const auto attribute = [this](int of, int which) {
-        return read_link(of) == 0 ? link_attribute(link_, which) : nullptr;
-    };
-    const auto* master = attribute(index, IFLA_MASTER);
-    if (master == nullptr) return 0;
-    const auto above = nla_get_u32(master);
-    auto* info = attribute(static_cast<int>(above), IFLA_LINKINFO);
-    if (info == nullptr) return 0;
-    const auto* kind = nla_find(static_cast<nlattr*>(nla_data(info)), nla_len(info), IFLA_INFO_KIND);
-    return kind != nullptr && nla_strcmp(kind, "vrf") == 0 ? above : 0;
-}
-
 int MacvlanManager::write_settings(int index, const ArpSettings& settings) {
-    return write_values(index,
-                        {{IPV4_DEVCONF_ARP_IGNORE, settings.ignore}, {IPV4_DEVCONF_ARP_ANNOUNCE, settings.announce}});
+    const auto link = netlink::make_link(index);
+    rtnl_link_inet_set_conf(link.get(), IPV4_DEVCONF_ARP_IGNORE, settings.ignore);
+    rtnl_link_inet_set_conf(link.get(), IPV4_DEVCONF_ARP_ANNOUNCE, settings.announce);
+    return change_link(netlink_, link);
 }
 
 bool MacvlanManager::set_promote_secondaries(int index, bool on) {
-    std::vector<std::uint32_t> settings;
-    if (read_settings(index, settings) == 0 && (setting(settings, IPV4_DEVCONF_PROMOTE_SECONDARIES) != 0) == on)
-        return false;
-    return write_values(index, {{IPV4_DEVCONF_PROMOTE_SECONDARIES, on ? 1U : 0U}}) == 0;
-}
-
-int MacvlanManager::write_values(int index, std::initializer_list<std::pair<int, std::uint32_t>> values) {
-    const auto message = link_message(RTM_SETLINK, 0, index);
-    auto* m = message.get();
-    auto* families = nla_nest_start(m, IFLA_AF_SPEC);
-    auto* inet = nla_nest_start(m, AF_INET);
-    auto* conf = nla_nest_start(m, IFLA_INET_CONF);
-    for (const auto& [which, value] : values)
-        nla_put_u32(m, which, value);
-    nla_nest_end(m, conf);
-    nla_nest_end(m, inet);
-    nla_nest_end(m, families);
-    return transact(message);
+    const auto present = read_link(netlink_, index);
+    if (present && (setting(present->get(), IPV4_DEVCONF_PROMOTE_SECONDARIES) != 0) == on) return false;
+    const auto link = netlink::make_link(index);
+    rtnl_link_inet_set_conf(link.get(), IPV4_DEVCONF_PROMOTE_SECONDARIES, on ? 1U : 0U);
+    return change_link(netlink_, link) == 0;
 }
 
 }  // namespace lvs::vrrp::io

@@ -24,6 +24,8 @@
 #include "vrrp/io/io.hpp"
 #include "vrrp/io/queues.hpp"
 
+struct rtnl_link;
+
 namespace lvs::vrrp::io {
 
 struct Device {
@@ -68,21 +70,14 @@ public:
 
 private:
     int create(Device& device);
-    int configure(const Device& device, const std::string& alias, std::uint32_t rp_filter, std::uint32_t forwarding,
-                  std::uint32_t vrf);
-    [[nodiscard]] std::uint32_t vrf_of(int index);
+    int configure(const Device& device, rtnl_link* parent);
     int configure_ipv6(const Device& device);
-    int take_parent(const Device& device, std::vector<std::uint32_t>& settings);
+    void take_parent(const Device& device, const ArpSettings& present);
     void leave_parent(const Device& device);
     void restore(int parent, const ArpSettings& settings);
     int remove(int index);
     int set_up(int index, bool up);
-    int read_settings(int index, std::vector<std::uint32_t>& settings);  // indexed by IPV4_DEVCONF_* - 1
     int write_settings(int index, const ArpSettings& settings);
-    int write_values(int index, std::initializer_list<std::pair<int, std::uint32_t>> values);  // by IPV4_DEVCONF_*
-    int generate_no_address(int index);
-    int read_link(int index);  // into link_
-    int transact(const netlink::Message& message) { return netlink_.request(netlink::bytes_of(message)).error; }
     struct Parent {
         ArpSettings before;
         std::size_t users = 0;
@@ -92,7 +87,6 @@ private:
     std::map<int, Parent> parents_;
     std::vector<MarkedDevice> left_;
     std::set<int> taken_, raised_;  // indexes, until the sweep
-    netlink::Bytes link_;
 };
 
 }  // namespace lvs::vrrp::io

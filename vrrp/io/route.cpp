@@ -9,23 +9,16 @@
 #include <algorithm>
 #include <array>
 
+#include <netlink/route/rule.h>
+#include "lvsd/runtime/rtnetlink.hpp"
 #include "vrrp/io/queues.hpp"
 
 namespace lvs::vrrp::io {
 
 namespace {
 
-std::uint8_t family_of(const IpAddress& address) {
-    return address.is_v4() ? AF_INET : AF_INET6;
-}
-
-void put(nl_msg* message, int type, const IpAddress& address) {
-    const auto bytes = address.bytes();
-    nla_put(message, type, static_cast<int>(bytes.size()), bytes.data());
-}
-
 // The kernel refuses prefixes with bits set beyond their length.
-IpAddress network_of(const Prefix& prefix) {
+Prefix network_of(const Prefix& prefix) {
     const auto bytes = prefix.address.bytes();
     std::array<std::uint8_t, 16> out{};
     std::copy(bytes.begin(), bytes.end(), out.begin());
@@ -33,7 +26,7 @@ IpAddress network_of(const Prefix& prefix) {
         const int kept = std::clamp(int{prefix.length} - static_cast<int>(i) * 8, 0, 8);
         out[i] = static_cast<std::uint8_t>(out[i] & (0xff00U >> static_cast<unsigned>(kept)));
     }
-    return IpAddress::from_bytes({out.data(), bytes.size()});
+    return {IpAddress::from_bytes({out.data(), bytes.size()}), prefix.length};
 }
 
 std::uint8_t type_of(model::RouteType type) {
@@ -64,55 +57,6 @@ std::uint8_t action_of(model::RuleAction action) {
     return FR_ACT_UNSPEC;
 }
 
-std::uint8_t small_table(std::uint32_t table) {
-    return table < 256 ? static_cast<std::uint8_t>(table) : std::uint8_t{RT_TABLE_UNSPEC};
-}
-
-netlink::Bytes route_message(const model::Route& route, int device, bool add) {
-    rtmsg header{};
-    header.rtm_family = family_of(route.to.address);
-    header.rtm_dst_len = route.to.length;
-    header.rtm_table = small_table(route.table);
-    header.rtm_protocol = kAddressMark;
-    const bool local = route.type == model::RouteType::unicast && !route.via && route.to.address.is_v4();
-    header.rtm_scope = local ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE;
-    header.rtm_type = type_of(route.type);
-    if (route.onlink) header.rtm_flags = RTNH_F_ONLINK;
-    const auto message =
-        netlink::make_message(add ? RTM_NEWROUTE : RTM_DELROUTE, add ? NLM_F_CREATE | NLM_F_EXCL : 0, header);
-    if (route.to.length > 0) put(message.get(), RTA_DST, network_of(route.to));
-    if (route.via) put(message.get(), RTA_GATEWAY, *route.via);
-    if (route.source) put(message.get(), RTA_PREFSRC, *route.source);
-    if (device != 0) nla_put_u32(message.get(), RTA_OIF, static_cast<std::uint32_t>(device));
-    if (route.metric != 0) nla_put_u32(message.get(), RTA_PRIORITY, route.metric);
-    nla_put_u32(message.get(), RTA_TABLE, route.table);
-    return netlink::bytes_of(message);
-}
-
-netlink::Bytes rule_message(const model::Rule& rule, bool add) {
-    fib_rule_hdr header{};
-    header.family = rule.family == Family::ipv4 ? AF_INET : AF_INET6;
-    header.action = action_of(rule.action);
-    if (rule.from) header.src_len = rule.from->length;
-    if (rule.to) header.dst_len = rule.to->length;
-    const bool lookup = rule.action == model::RuleAction::lookup;
-    if (lookup) header.table = small_table(rule.table);
-    const auto message =
-        netlink::make_message(add ? RTM_NEWRULE : RTM_DELRULE, add ? NLM_F_CREATE | NLM_F_EXCL : 0, header);
-    if (rule.from && rule.from->length > 0) put(message.get(), FRA_SRC, network_of(*rule.from));
-    if (rule.to && rule.to->length > 0) put(message.get(), FRA_DST, network_of(*rule.to));
-    if (!rule.input.empty()) nla_put_string(message.get(), FRA_IIFNAME, rule.input.c_str());
-    if (!rule.output.empty()) nla_put_string(message.get(), FRA_OIFNAME, rule.output.c_str());
-    if (rule.mark) {
-        nla_put_u32(message.get(), FRA_FWMARK, *rule.mark);
-        nla_put_u32(message.get(), FRA_FWMASK, 0xffffffff);
-    }
-    if (lookup) nla_put_u32(message.get(), FRA_TABLE, rule.table);
-    nla_put_u32(message.get(), FRA_PRIORITY, rule.priority);
-    nla_put_u8(message.get(), FRA_PROTOCOL, kAddressMark);
-    return netlink::bytes_of(message);
-}
-
 // ---- leftovers --------------------------------------------------------------------------------------------
 
 bool is_ours(nlmsghdr* message) {
@@ -141,16 +85,49 @@ Result<void> remove_ours(netlink::Socket& socket, const netlink::Message& dump) 
 }  // namespace
 
 RouteMessages route_messages(const model::Route& route, int device) {
-    return {.add = route_message(route, device, true),
-            .remove = route_message(route, device, false),
+    const auto owner = netlink::make_route(network_of(route.to), type_of(route.type), route.table, kAddressMark);
+    auto* object = owner.get();
+    const bool is_on_link = route.type == model::RouteType::unicast && !route.via && route.to.address.is_v4();
+    if (is_on_link) rtnl_route_set_scope(object, RT_SCOPE_LINK);
+    if (route.onlink) rtnl_route_set_flags(object, RTNH_F_ONLINK);
+    if (route.source) rtnl_route_set_pref_src(object, netlink::make_address(*route.source).get());
+    if (route.metric != 0) rtnl_route_set_priority(object, route.metric);
+    if (route.via || device != 0) {
+        auto* hop = rtnl_route_nh_alloc();
+        LVS_ASSERT(hop != nullptr);
+        rtnl_route_nh_set_ifindex(hop, device);
+        if (route.via) rtnl_route_nh_set_gateway(hop, netlink::make_address(*route.via).get());
+        rtnl_route_add_nexthop(object, hop);  // the route owns it now
+    }
+    return {.add = netlink::bytes_of(netlink::build(rtnl_route_build_add_request, object, NLM_F_EXCL)),
+            .remove = netlink::bytes_of(netlink::build(rtnl_route_build_del_request, object, 0)),
             .about = route.to.address};
 }
 
 RouteMessages rule_messages(const model::Rule& rule) {
+    const std::unique_ptr<rtnl_rule, Freer<rtnl_rule_put>> owner(rtnl_rule_alloc());
+    auto* object = owner.get();
+    LVS_ASSERT(object != nullptr);
+    rtnl_rule_set_family(object, rule.family == Family::ipv4 ? AF_INET : AF_INET6);
+    rtnl_rule_set_action(object, action_of(rule.action));
+    rtnl_rule_set_prio(object, rule.priority);
+    rtnl_rule_set_protocol(object, kAddressMark);
+    if (rule.action == model::RuleAction::lookup) rtnl_rule_set_table(object, rule.table);
+    if (rule.from && rule.from->length > 0)
+        rtnl_rule_set_src(object, netlink::make_address(network_of(*rule.from)).get());
+    if (rule.to && rule.to->length > 0) rtnl_rule_set_dst(object, netlink::make_address(network_of(*rule.to)).get());
+    if (!rule.input.empty()) rtnl_rule_set_iif(object, rule.input.c_str());
+    if (!rule.output.empty()) rtnl_rule_set_oif(object, rule.output.c_str());
+    if (rule.mark) {
+        rtnl_rule_set_mark(object, *rule.mark);
+        rtnl_rule_set_mask(object, 0xffffffff);
+    }
     IpAddress about;
     if (rule.to) about = rule.to->address;
     if (rule.from) about = rule.from->address;
-    return {.add = rule_message(rule, true), .remove = rule_message(rule, false), .about = about};
+    return {.add = netlink::bytes_of(netlink::build(rtnl_rule_build_add_request, object, NLM_F_EXCL)),
+            .remove = netlink::bytes_of(netlink::build(rtnl_rule_build_delete_request, object, 0)),
+            .about = about};
 }
 
 Result<void> clear_routes() {

@@ -6,12 +6,11 @@
 #include <netlink/attr.h>
 #include <netlink/msg.h>
 
-#include <array>
 #include <cerrno>
 #include <map>
 #include <vector>
 
-#include "lvsd/runtime/netlink.hpp"
+#include "lvsd/runtime/rtnetlink.hpp"
 
 namespace lvs::announce {
 namespace {
@@ -34,9 +33,10 @@ public:
             rtmsg header{};
             header.rtm_family = static_cast<std::uint8_t>(family);
             header.rtm_protocol = kExportProtocol;
-            const auto request = start(RTM_GETROUTE, NLM_F_DUMP, header);
+            const auto request = netlink::make_message(RTM_GETROUTE, NLM_F_DUMP, header);
+            nla_put_u32(request.get(), RTA_TABLE, table_);
             const auto take = [this, &out](nlmsghdr& message) {
-                if (message.nlmsg_type == RTM_NEWROUTE) add(&message, out);
+                if (const auto route = netlink::parse_route(message)) add(route.get(), out);
             };
             const int error = netlink_.request(netlink::bytes_of(request), take).error;
             if (error != 0 && error != ENOENT)  // the table does not exist before its first route
@@ -63,41 +63,22 @@ public:
     }
 
 private:
-    netlink::Message start(int type, int flags, rtmsg header) {
-        header.rtm_table = table_ < 256 ? static_cast<std::uint8_t>(table_) : std::uint8_t{RT_TABLE_UNSPEC};
-        auto out = netlink::make_message(type, flags, header);
-        nla_put_u32(out.get(), RTA_TABLE, table_);
-        return out;
-    }
-
-    netlink::Message message_of(const Step& step) {
+    netlink::Message message_of(const Step& step) const {
         const auto& [address, metric] = step.route;
-        const auto bytes = address.bytes();
-        rtmsg header{};
-        header.rtm_family = address.is_v4() ? AF_INET : AF_INET6;
-        header.rtm_dst_len = address.max_prefix_length();
-        header.rtm_protocol = kExportProtocol;
-        header.rtm_type = RTN_BLACKHOLE;
-        auto out = start(step.add ? RTM_NEWROUTE : RTM_DELROUTE, step.add ? NLM_F_CREATE | NLM_F_EXCL : 0, header);
-        nla_put(out.get(), RTA_DST, static_cast<int>(bytes.size()), bytes.data());
-        nla_put_u32(out.get(), RTA_PRIORITY, metric);
-        return out;
+        const auto route =
+            netlink::make_route({address, address.max_prefix_length()}, RTN_BLACKHOLE, table_, kExportProtocol);
+        rtnl_route_set_priority(route.get(), metric);
+        if (step.add) return netlink::build(rtnl_route_build_add_request, route.get(), NLM_F_EXCL);
+        return netlink::build(rtnl_route_build_del_request, route.get(), 0);
     }
 
     // An older kernel lists the routes of all tables.
-    void add(nlmsghdr* message, std::set<ExportRoute>& found) const {
-        std::array<nlattr*, RTA_MAX + 1> attributes{};
-        if (nlmsg_parse(message, sizeof(rtmsg), attributes.data(), RTA_MAX, nullptr) < 0) return;
-        const auto* route = static_cast<const rtmsg*>(nlmsg_data(message));
-        const auto* to = attributes[RTA_DST];
-        const auto* table = attributes[RTA_TABLE];
-        const auto* metric = attributes[RTA_PRIORITY];
-        const int size = route->rtm_family == AF_INET ? 4 : 16;
-        if (route->rtm_protocol != kExportProtocol || table == nullptr || nla_get_u32(table) != table_ ||
-            to == nullptr || nla_len(to) != size || route->rtm_dst_len != size * 8)
-            return;
-        found.insert({IpAddress::from_bytes({static_cast<const std::uint8_t*>(nla_data(to)), std::size_t(size)}),
-                      metric == nullptr ? 0 : nla_get_u32(metric)});
+    void add(rtnl_route* route, std::set<ExportRoute>& found) const {
+        if (rtnl_route_get_protocol(route) != kExportProtocol || rtnl_route_get_table(route) != table_) return;
+        const auto* to = rtnl_route_get_dst(route);
+        const auto address = netlink::ip_address_of(to);
+        if (address && nl_addr_get_prefixlen(to) == address->max_prefix_length())
+            found.insert({*address, rtnl_route_get_priority(route)});
     }
 
     std::uint32_t table_;
