@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "checkers/checkers.hpp"
-#include "checkers/hash.hpp"
+#include "lvsd/base/hash.hpp"
 
 namespace lvs::checkers {
 
@@ -11,10 +11,10 @@ Schedule::Schedule(Duration interval, Duration jitter, std::uint64_t seed)
 
 Time Schedule::start_of(std::int64_t round) const {
     const auto interval = static_cast<std::uint64_t>(interval_.count());
-    const Duration phase(static_cast<std::int64_t>(mix(seed_) % interval));
+    const Duration phase(static_cast<std::int64_t>(mixed(seed_) % interval));
     Duration late{};
     if (jitter_ > Duration::zero()) {
-        const auto draw = mix(seed_ ^ mix(static_cast<std::uint64_t>(round)));
+        const auto draw = mixed(seed_ ^ mixed(static_cast<std::uint64_t>(round)));
         late = Duration(static_cast<std::int64_t>(draw % static_cast<std::uint64_t>(jitter_.count())));
     }
     return Time(phase + interval_ * round + late);

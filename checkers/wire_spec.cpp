@@ -4,7 +4,6 @@
 #include <tuple>
 #include <type_traits>
 
-#include "checkers/hash.hpp"
 #include "checkers/wire.hpp"
 #include "checkers/wire_entry.hpp"
 
@@ -150,7 +149,10 @@ bool same_check(const CheckSpec& a, const CheckSpec& b) {
 }
 
 std::uint64_t identity(const CheckSpec& spec) {
-    return hash_bytes(wire::encode_spec(without_name(spec)));
+    std::uint64_t hash = 0xcbf29ce484222325;  // FNV-1a without the last step of hash_of(); the handoff stores it
+    for (const auto byte : wire::encode_spec(without_name(spec)))
+        hash = (hash ^ byte) * 0x100000001b3;
+    return hash;
 }
 
 }  // namespace lvs::checkers

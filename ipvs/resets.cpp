@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "ipvs/proc.hpp"
+#include "lvsd/base/checksum.hpp"
 
 namespace lvs::ipvs {
 namespace {
@@ -48,12 +49,7 @@ std::vector<std::uint8_t> tcp_packet(const Endpoint& from, const Endpoint& to, s
     append_number(out, 0, 4);
     append_number(out, 0x5000U | flags, 2);
     append_number(out, flags == kAck ? 1024 : 0, 2);  // the window
-    std::uint32_t sum = kTcp + kTcpHeader;
-    for (auto at = addresses; at < out.size(); at += 2)
-        sum += number_in(std::span(out).subspan(at, 2));
-    while (sum > 0xffff)
-        sum = (sum & 0xffffU) + (sum >> 16U);
-    append_number(out, ~sum, 2);
+    append_number(out, internet_checksum(std::span(out).subspan(addresses), kTcp + kTcpHeader), 2);
     append_number(out, 0, 2);
     return out;
 }

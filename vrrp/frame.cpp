@@ -37,7 +37,7 @@ void write_ipv4(const IpHeader& ip_header, std::size_t message, std::span<std::u
     out[9] = kProtocol;
     std::ranges::copy(ip_header.source.bytes(), out.begin() + 12);
     std::ranges::copy(ip_header.destination.bytes(), out.begin() + 16);
-    put16(out, 10, checksum(out.first(kIpv4), 0));
+    put16(out, 10, internet_checksum(out.first(kIpv4), 0));
 }
 
 void write_ipv6(const IpHeader& ip_header, std::size_t message, std::span<std::uint8_t> out) {

@@ -107,7 +107,7 @@ std::array<std::uint8_t, kNaSize> encode_na(const Mac& mac, const IpAddress& sou
 
     const IpHeader ip_header{.source = source, .destination = IpAddress::from_bytes(kAllNodes)};
     const auto body = std::span<const std::uint8_t>(frame).subspan(54);
-    const auto sum = checksum(body, pseudo_header_sum(ip_header, body.size(), kIcmpv6));
+    const auto sum = internet_checksum(body, pseudo_header_sum(ip_header, body.size(), kIcmpv6));
     frame[56] = static_cast<std::uint8_t>(sum >> 8);
     frame[57] = static_cast<std::uint8_t>(sum);
     return frame;

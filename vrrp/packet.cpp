@@ -29,8 +29,8 @@ std::size_t message_size(Version version, Family family, std::size_t addresses) 
 }
 
 bool checksum_good(const IpHeader& ip_header, Bytes message, Advert& advert) {
-    const bool plain = checksum(message, 0) == 0;
-    const bool pseudo = checksum(message, pseudo_header_sum(ip_header, message.size(), kProtocol)) == 0;
+    const bool plain = internet_checksum(message, 0) == 0;
+    const bool pseudo = internet_checksum(message, pseudo_header_sum(ip_header, message.size(), kProtocol)) == 0;
     if (advert.version == Version::v2) return plain;
     if (advert.family == Family::ipv6) return pseudo;
     advert.checksum = pseudo ? Checksum::pseudo_header : Checksum::message;
@@ -138,7 +138,7 @@ std::size_t encode(const Advert& advert, const IpHeader& ip_header, std::span<st
 
     const bool pseudo =
         advert.family == Family::ipv6 || (advert.version == Version::v3 && advert.checksum == Checksum::pseudo_header);
-    const auto sum = checksum(out, pseudo ? pseudo_header_sum(ip_header, size, kProtocol) : 0);
+    const auto sum = internet_checksum(out, pseudo ? pseudo_header_sum(ip_header, size, kProtocol) : 0);
     out[6] = static_cast<std::uint8_t>(sum >> 8);
     out[7] = static_cast<std::uint8_t>(sum);
     return size;

@@ -5,6 +5,7 @@
 #include <array>
 
 #include "checkers/reason.hpp"
+#include "lvsd/base/text.hpp"
 
 namespace lvs::checkers {
 
@@ -27,14 +28,6 @@ bool is_token(std::string_view text) {
         return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
                kMarks.find(c) != std::string_view::npos;
     });
-}
-
-std::string_view trimmed(std::string_view text) {
-    while (text.starts_with(' '))
-        text.remove_prefix(1);
-    while (text.ends_with(' '))
-        text.remove_suffix(1);
-    return text;
 }
 
 }  // namespace

@@ -8,8 +8,8 @@
 #include <array>
 #include <cerrno>
 
-#include "checkers/hash.hpp"
 #include "checkers/reason.hpp"
+#include "lvsd/base/hash.hpp"
 #include "lvsd/runtime/clock.hpp"
 
 namespace lvs::checkers {
@@ -247,7 +247,7 @@ void Driver::begin(Check& check, Time now) {
     check.missed_before = missed_;
     check.graces = 0;
     check.run_number = ++run_number_;
-    check.run = std::make_unique<Run>(check.plan, check.target, mix(secret_ + check.run_number));
+    check.run = std::make_unique<Run>(check.plan, check.target, mixed(secret_ + check.run_number));
     ++running_;
 }
 

@@ -13,6 +13,7 @@
 #include <cerrno>
 
 #include "checkers/reason.hpp"
+#include "lvsd/base/proxy_header.hpp"
 #include "lvsd/runtime/socket_address.hpp"
 #include "lvsd/runtime/socket_options.hpp"
 
@@ -55,14 +56,12 @@ int pending_error(int fd) {
 // A check has no client. Version 2 says so with the command LOCAL. Version 1 names the check's own connection, because
 // Postfix refuses UNKNOWN. `fd` has begun to connect.
 std::string header_of(model::ProxyProtocol version, int fd, const Endpoint& target) {
-    if (version == model::ProxyProtocol::v2) return {"\r\n\r\n\0\r\nQUIT\n\x20\0\0\0", 16};
+    if (version == model::ProxyProtocol::v2) return std::string(kLocalProxyHeader);
     sockaddr_storage own{};
     socklen_t size = sizeof own;
     if (version != model::ProxyProtocol::v1 || getsockname(fd, reinterpret_cast<sockaddr*>(&own), &size) != 0)
         return {};
-    const auto from = endpoint_of(own);
-    return fmt::format("PROXY TCP{} {} {} {} {}\r\n", target.address.is_v4() ? 4 : 6, to_string(from.address),
-                       to_string(target.address), from.port, target.port);
+    return proxy_header_v1(endpoint_of(own), target);
 }
 
 }  // namespace

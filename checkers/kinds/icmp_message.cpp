@@ -3,6 +3,8 @@
 
 #include <algorithm>
 #include <optional>
+#include "checkers/kind.hpp"
+#include "lvsd/base/checksum.hpp"
 
 namespace lvs::checkers::icmp {
 
@@ -19,15 +21,6 @@ struct Types {
 };
 constexpr Types types_of(Family family) {
     return family == Family::ipv4 ? Types{8, 0, 3, 11} : Types{128, 129, 1, 3};
-}
-
-std::uint16_t checksum(std::string_view bytes) {
-    std::uint32_t sum = 0;
-    for (std::size_t i = 0; i < bytes.size(); ++i)
-        sum += static_cast<std::uint32_t>(static_cast<std::uint8_t>(bytes[i])) << (i % 2 == 0 ? 8U : 0U);
-    while (sum > 0xffff)
-        sum = (sum & 0xffffU) + (sum >> 16U);
-    return static_cast<std::uint16_t>(~sum);
 }
 
 // Skips the IPv4 header, if there is one. No relevant ICMP type has 4 in its upper four bits.
@@ -64,7 +57,7 @@ std::string encode_echo(Family family, std::uint64_t token, std::size_t size) {
     for (std::size_t i = 0; i < kToken; ++i)
         out[kHeader + i] = static_cast<char>(token >> (8U * i) & 0xffU);
     if (family == Family::ipv4) {
-        const auto sum = checksum(out);
+        const auto sum = internet_checksum(as_bytes(out), 0);
         out[2] = static_cast<char>(sum >> 8U);
         out[3] = static_cast<char>(sum & 0xffU);
     }

@@ -8,6 +8,7 @@
 
 #include "checkers/kinds/database.hpp"
 #include "checkers/tls/digests.hpp"
+#include "lvsd/base/text.hpp"
 
 namespace lvs::checkers {
 

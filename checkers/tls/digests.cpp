@@ -92,13 +92,6 @@ std::string from_base64(std::string_view text) {
     });
 }
 
-std::string to_hex(std::string_view bytes) {
-    std::string out;
-    for (const char byte : bytes)
-        out += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-    return out;
-}
-
 std::string masked(std::string bytes, std::string_view mask) {
     if (mask.empty()) return {};
     for (std::size_t i = 0; i < bytes.size(); ++i)

@@ -21,7 +21,6 @@ namespace lvs::checkers::digests {
 
 [[nodiscard]] std::string to_base64(std::string_view bytes);
 [[nodiscard]] std::string from_base64(std::string_view text);
-[[nodiscard]] std::string to_hex(std::string_view bytes);
 [[nodiscard]] std::string masked(std::string bytes, std::string_view mask);  // XOR; the mask repeats
 
 }  // namespace lvs::checkers::digests

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "lvsd/base/text.hpp"
 #include "lvsd/config/value.hpp"
 
 namespace lvs::config {
@@ -288,15 +289,9 @@ bool has_range(const KeySpec& key) {
 }
 
 std::vector<std::string_view> split_list(std::string_view text) {
-    std::vector<std::string_view> out;
-    while (!text.empty()) {
-        const auto comma = text.find(',');
-        auto item = text.substr(0, comma);
-        text = comma == std::string_view::npos ? std::string_view{} : text.substr(comma + 1);
-        while (item.starts_with(' '))
-            item.remove_prefix(1);
-        out.push_back(item);
-    }
+    auto out = split_words(text, ",");
+    for (auto& item : out)
+        item = trimmed(item);
     return out;
 }
 

@@ -6,21 +6,11 @@
 
 #include <algorithm>
 
+#include "lvsd/base/text.hpp"
 #include "lvsd/config/value.hpp"
 
 namespace lvs::config {
 namespace {
-
-std::vector<std::string> words_of(std::string_view text) {
-    std::vector<std::string> out;
-    constexpr std::string_view kBlank = " \t";
-    for (auto from = text.find_first_not_of(kBlank); from != std::string_view::npos;) {
-        const auto to = std::min(text.find_first_of(kBlank, from), text.size());
-        out.emplace_back(text.substr(from, to - from));
-        from = text.find_first_not_of(kBlank, to);
-    }
-    return out;
-}
 
 class WordReader {
 public:
@@ -117,7 +107,7 @@ void each_item(const Fields& owner, const KeySpec& key, std::string_view where, 
             continue;
         }
         const auto* text = std::get_if<std::string>(&item.data);
-        const auto words = text ? words_of(*text) : std::vector<std::string>{};
+        const auto words = text ? split_words<std::string>(*text) : std::vector<std::string>{};
         if (words.empty())
             report.add(item.place, fmt::format("`{}` contains {}, expected {}", key.key, show(item), expectation(key)));
         else if (auto table = WordReader(spec, name, item.place, report).read(words))

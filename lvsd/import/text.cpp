@@ -29,9 +29,7 @@ std::size_t character_length(std::string_view text) {
 }  // namespace
 
 std::string_view trim(std::string_view text) {
-    const auto from = text.find_first_not_of(kBlanks);
-    if (from == std::string_view::npos) return {};
-    return text.substr(from, text.find_last_not_of(kBlanks) - from + 1);
+    return trimmed<'\r', '\v', '\f'>(text);
 }
 
 std::string lower(std::string_view text) {
@@ -63,18 +61,6 @@ Words split_command(std::string_view text) {
     }
     if (has_word) out.push_back(std::move(word));
     return out;
-}
-
-std::string shell_word(std::string_view word) {
-    const auto is_plain = [](char c) {
-        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-               std::string_view("_@%+=:,./-").find(c) != std::string_view::npos;
-    };
-    if (!word.empty() && std::ranges::all_of(word, is_plain)) return std::string(word);
-    std::string out = "'";
-    for (const char c : word)
-        out += c == '\'' ? std::string("'\\''") : std::string(1, c);
-    return out + "'";
 }
 
 std::string shell_command(const Words& words) {

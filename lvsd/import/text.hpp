@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/base/text.hpp"
 
 namespace lvs::import_from {
 
@@ -19,8 +20,6 @@ using Words = std::vector<std::string>;
 
 // Splits at blanks as a shell does: quotes join, a backslash takes the next character as it is.
 [[nodiscard]] Words split_command(std::string_view text);
-// Quotes the word for sh if necessary.
-[[nodiscard]] std::string shell_word(std::string_view word);
 [[nodiscard]] std::string shell_command(const Words& words);
 
 [[nodiscard]] std::optional<std::int64_t> parse_integer(std::string_view text);  // with a sign

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/proxy/proxy_protocol.hpp"
 
-#include <fmt/format.h>
+#include "lvsd/base/proxy_header.hpp"
 
 namespace lvs::proxy {
 namespace {
 
-constexpr std::string_view kSignature("\r\n\r\n\0\r\nQUIT\n", 12);
 constexpr char kLocalV2 = 0x20, kProxiedV2 = 0x21, kTcp4 = 0x11, kTcp6 = 0x21;
 
 ProxyHeader read_v1(std::string_view bytes) {
@@ -56,7 +55,7 @@ void add_number(std::string& out, std::size_t value) {
 }
 
 std::string header_v2(const Endpoint& from, const Endpoint& to) {
-    std::string out(kSignature);
+    std::string out(kProxySignature);
     out += kProxiedV2;
     out += from.address.is_v4() ? kTcp4 : kTcp6;
     add_number(out, 2 * from.address.bytes().size() + 4);
@@ -72,7 +71,7 @@ std::string header_v2(const Endpoint& from, const Endpoint& to) {
 ProxyHeader read_proxy_header(std::string_view bytes) {
     const auto may_begin = [bytes](std::string_view with) { return with.starts_with(bytes.substr(0, with.size())); };
     if (may_begin("PROXY ")) return read_v1(bytes);
-    return may_begin(kSignature) ? read_v2(bytes) : ProxyHeader{};
+    return may_begin(kProxySignature) ? read_v2(bytes) : ProxyHeader{};
 }
 
 std::string proxy_header(ProxyProtocol version, const Endpoint& from, const Endpoint& to) {
@@ -80,8 +79,7 @@ std::string proxy_header(ProxyProtocol version, const Endpoint& from, const Endp
         case ProxyProtocol::off:
             return {};
         case ProxyProtocol::v1:
-            return fmt::format("PROXY TCP{} {} {} {} {}\r\n", from.address.is_v4() ? 4 : 6, to_string(from.address),
-                               to_string(to.address), from.port, to.port);
+            return proxy_header_v1(from, to);
         case ProxyProtocol::v2:
             return header_v2(from, to);
     }

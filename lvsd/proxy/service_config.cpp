@@ -56,7 +56,7 @@ void Rewrite::add(http::Head& head, const Variables& variables) const {
         computed.clear();
         if (!value.is_fixed()) expand(computed, value, variables);
         if (!value.is_fixed() && computed.empty()) continue;
-        const auto text = value.is_fixed() ? std::string_view(value.parts.front().text) : http::trimmed(computed);
+        const auto text = value.is_fixed() ? std::string_view(value.parts.front().text) : trimmed(computed);
         if (known == http::Known::host && head.status == 0)
             authority = text;
         else

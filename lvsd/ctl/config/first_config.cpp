@@ -9,20 +9,10 @@
 #include <set>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/base/text.hpp"
 
 namespace lvs::ctl {
 namespace {
-
-std::vector<std::string> words_of(std::string_view text) {
-    constexpr std::string_view kBetween = " \t,";
-    std::vector<std::string> out;
-    for (auto from = text.find_first_not_of(kBetween); from != std::string_view::npos;) {
-        const auto to = std::min(text.find_first_of(kBetween, from), text.size());
-        out.emplace_back(text.substr(from, to - from));
-        from = text.find_first_not_of(kBetween, to);
-    }
-    return out;
-}
 
 bool is_name(std::string_view text, std::size_t longest) {
     return !text.empty() && text.size() <= longest && std::ranges::all_of(text, [](char c) {
@@ -45,7 +35,7 @@ std::string take_servers(Answers& answers, std::string_view text) {
     answers.servers.clear();
     std::set<IpAddress> seen;
     const auto own = parse_prefix(answers.address);
-    for (const auto& word : words_of(text)) {
+    for (const auto& word : split_words(text, " \t,")) {
         const auto address = IpAddress::parse(word);
         if (!address || address->is_unspecified() || address->is_multicast() ||
             address->family() != own->address.family())

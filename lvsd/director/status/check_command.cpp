@@ -4,21 +4,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include "lvsd/base/text.hpp"
 
 namespace lvs::director {
 namespace {
-
-std::string shell_word(const std::string& text) {
-    const auto is_plain = [](char c) {
-        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-               std::string_view("-_./:").contains(c);
-    };
-    if (std::ranges::all_of(text, is_plain)) return text;
-    std::string out = "'";
-    for (const char c : text)
-        out += c == '\'' ? std::string("'\\''") : std::string(1, c);
-    return out + "'";
-}
 
 // Whether the check has an ordinary socket, and no other keys of its kind than these.
 bool has_only(const engine::CheckWanted& wanted, std::initializer_list<std::string_view> keys) {

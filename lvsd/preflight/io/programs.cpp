@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <set>
 
+#include "lvsd/base/text.hpp"
 #include "lvsd/runtime/processes.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
@@ -64,18 +65,6 @@ std::string trouble_with(const std::string& program, const User& user) {
     return "";
 }
 
-// The words of a shell command, whatever quotes and operators stand between them.
-std::vector<std::string> words_of(std::string_view command) {
-    std::vector<std::string> out(1);
-    for (const char c : command) {
-        if (std::string_view(" \t\r\n\"'`;|&<>()").find(c) == std::string_view::npos)
-            out.back() += c;
-        else if (!out.back().empty())
-            out.emplace_back();
-    }
-    return out;
-}
-
 // The text of the program if it is a script, otherwise its command line.
 std::string text_of(const std::vector<std::string>& argv) {
     constexpr std::uintmax_t kMost = 65536;
@@ -123,7 +112,7 @@ private:
 }  // namespace
 
 std::optional<std::string> signalled_process(std::string_view command) {
-    const auto words = words_of(command);
+    const auto words = split_words<std::string>(command, " \t\r\n\"'`;|&<>()");  // also at quotes and operators
     const auto is_signal_0 = [&](std::size_t at) {
         if (words[at] == "-0") return true;
         return at + 1 < words.size() && (words[at] == "-s" || words[at] == "-n") && words[at + 1] == "0";

@@ -10,7 +10,7 @@ namespace {
 // Removes the last member from a list, and returns it.
 std::string_view take_last(std::string_view& list) {
     const auto comma = list.rfind(',');
-    const auto out = http::trimmed(list.substr(comma + 1));  // npos + 1 is 0
+    const auto out = trimmed(list.substr(comma + 1));  // npos + 1 is 0
     list = list.substr(0, comma == list.npos ? 0 : comma);
     return out;
 }

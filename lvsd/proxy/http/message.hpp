@@ -18,6 +18,7 @@
 #include <string_view>
 #include <variant>
 #include <vector>
+#include "lvsd/base/text.hpp"
 
 namespace lvs::proxy::http {
 
@@ -180,14 +181,6 @@ void finish_trailers(Fields& fields);
 // Also takes "_" for "-". CGI, PHP and WSGI do that with the names of fields, so a rule for one name must catch both.
 [[nodiscard]] bool is_alike(std::string_view a, std::string_view b);
 [[nodiscard]] bool is_text(std::string_view text);  // no control character but the tab
-// Without spaces and tabs at the ends.
-[[nodiscard]] inline std::string_view trimmed(std::string_view text) {
-    while (!text.empty() && (text.front() == ' ' || text.front() == '\t'))
-        text.remove_prefix(1);
-    while (!text.empty() && (text.back() == ' ' || text.back() == '\t'))
-        text.remove_suffix(1);
-    return text;
-}
 void append(std::string& out, std::initializer_list<std::string_view> parts);
 
 // Adds a field of a server. Control characters become spaces (RFC 9110 5.5), and a field with an invalid name is left out.
