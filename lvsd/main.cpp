@@ -13,6 +13,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include <boost/json/serialize.hpp>
 #include "checkers/checkers.hpp"
 #include "lvsd/announce/io/exabgp.hpp"
 #include "lvsd/base/log.hpp"
@@ -117,23 +118,29 @@ void print_diagnostics(const lvs::config::Loaded& loaded) {
         fmt::print(stderr, "warning: {}\n", lvs::config::to_string(warning));
 }
 
-std::string as_json(const std::vector<lvs::config::Diagnostic>& list) {
-    std::string out;
-    for (const auto& each : list)
-        out +=
-            fmt::format("{}{{\"file\":{},\"line\":{},\"column\":{},\"message\":{}{}}}", out.empty() ? "" : ",",
-                        lvs::state::json_text(each.file), each.line, each.column, lvs::state::json_text(each.message),
-                        each.command.empty() ? "" : ",\"command\":" + lvs::state::json_text(each.command));
-    return "[" + out + "]";
+boost::json::array as_json(const std::vector<lvs::config::Diagnostic>& list) {
+    using lvs::state::to_utf8;
+    boost::json::array out;
+    for (const auto& each : list) {
+        boost::json::object one{{"file", to_utf8(each.file)},
+                                {"line", each.line},
+                                {"column", each.column},
+                                {"message", to_utf8(each.message)}};
+        if (!each.command.empty()) one["command"] = to_utf8(each.command);
+        out.push_back(std::move(one));
+    }
+    return out;
 }
 
 // Prints the result of --check --json.
 void print_check(const std::string& path, const lvs::config::Loaded& loaded) {
-    const auto warnings = loaded.warnings.empty() ? "" : ",\"warnings\":" + as_json(loaded.warnings);
-    fmt::print("{{\"file\":{},\"valid\":{},\"routers\":{},\"services\":{},\"diagnostics\":{}{}}}\n",
-               lvs::state::json_text(path), loaded.config.has_value(),
-               loaded.config ? loaded.config->routers.size() : 0, loaded.config ? loaded.config->services.size() : 0,
-               as_json(loaded.diagnostics), warnings);
+    boost::json::object out{{"file", lvs::state::to_utf8(path)},
+                            {"valid", loaded.config.has_value()},
+                            {"routers", loaded.config ? loaded.config->routers.size() : 0},
+                            {"services", loaded.config ? loaded.config->services.size() : 0},
+                            {"diagnostics", as_json(loaded.diagnostics)}};
+    if (!loaded.warnings.empty()) out["warnings"] = as_json(loaded.warnings);
+    fmt::print("{}\n", boost::json::serialize(out));
 }
 
 int check_status(const Arguments& arguments, const lvs::config::Loaded& loaded) {

@@ -6,79 +6,88 @@
 
 #include <algorithm>
 
+#include <boost/json/serialize.hpp>
 #include "lvsd/config/value.hpp"
 
 namespace lvs::config {
 namespace {
 
-constexpr std::string_view kDurationPattern = "^([0-9]+(\\\\.[0-9]+)?(d|h|m|s|ms|us|ns))+$";
-constexpr std::string_view kAddressPattern = "^([0-9]{1,3}(\\\\.[0-9]{1,3}){3}|[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*)$";
+constexpr std::string_view kDurationPattern = "^([0-9]+(\\.[0-9]+)?(d|h|m|s|ms|us|ns))+$";
+constexpr std::string_view kAddressPattern = "^([0-9]{1,3}(\\.[0-9]{1,3}){3}|[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*)$";
 constexpr std::string_view kPrefixPattern =
-    "^([0-9]{1,3}(\\\\.[0-9]{1,3}){3}|[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*)(/[0-9]{1,3})?$";
-constexpr std::string_view kEndpointPattern =
-    "^([*]|[0-9]{1,3}(\\\\.[0-9]{1,3}){3}|\\\\[[0-9A-Fa-f:.]+\\\\]):[0-9]{1,5}$";
+    "^([0-9]{1,3}(\\.[0-9]{1,3}){3}|[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*)(/[0-9]{1,3})?$";
+constexpr std::string_view kEndpointPattern = "^([*]|[0-9]{1,3}(\\.[0-9]{1,3}){3}|\\[[0-9A-Fa-f:.]+\\]):[0-9]{1,5}$";
 constexpr std::string_view kHostPattern =
-    "^([0-9]{1,3}(\\\\.[0-9]{1,3}){3}(:[0-9]{1,5})?|\\\\[[0-9A-Fa-f:.]+\\\\]:[0-9]{1,5}|[0-9A-Fa-f:.]*:[0-9A-"
+    "^([0-9]{1,3}(\\.[0-9]{1,3}){3}(:[0-9]{1,5})?|\\[[0-9A-Fa-f:.]+\\]:[0-9]{1,5}|[0-9A-Fa-f:.]*:[0-9A-"
     "Fa-f:.]*|[A-Za-z0-9._-]*[A-Za-z_-][A-Za-z0-9_-]*(:[0-9]{1,5})?)$";
-constexpr std::string_view kStatus =
-    R"({"anyOf": [{"type": "integer", "minimum": 100, "maximum": 599}, {"type": "string", "pattern": "^[1-5][0-9][0-9](-[1-5][0-9][0-9])?$"}]})";
 
-std::string text(std::string_view value) {
-    std::string out = "\"";
-    for (const char c : value) {
-        if (c == '"' || c == '\\')
-            out += fmt::format("\\{}", c);
-        else if (static_cast<unsigned char>(c) < 0x20)
-            out += fmt::format("\\u{:04x}", static_cast<unsigned>(c));
-        else
-            out += c;
+using Schema = boost::json::object;
+
+Schema with_member(std::string_view name, boost::json::value value) {
+    Schema out;
+    out[name] = std::move(value);
+    return out;
+}
+
+boost::json::array text_array(std::span<const std::string_view> texts) {
+    boost::json::array out;
+    for (const auto text : texts)
+        out.emplace_back(text);
+    return out;
+}
+
+Schema of_type(const char* type) {
+    return with_member("type", type);
+}
+
+Schema any_of(const Schema& first, const Schema& second) {
+    return with_member("anyOf", boost::json::array{first, second});
+}
+
+Schema pattern(std::string_view regex) {
+    return {{"type", "string"}, {"pattern", regex}};
+}
+
+Schema with_range(Schema schema, const KeySpec& key, const char* min_name, const char* max_name) {
+    if (has_range(key)) {
+        schema[min_name] = key.min;
+        schema[max_name] = key.max;
     }
-    return out + '"';
+    return schema;
 }
 
-template <class Items, class Print>
-std::string joined(const Items& items, Print print) {
-    std::string out;
-    for (const auto& item : items)
-        out += fmt::format("{}{}", out.empty() ? "" : ", ", print(item));
+Schema string_type(const KeySpec& key) {
+    auto out = with_range(of_type("string"), key, "minLength", "maxLength");
+    if (!key.chars.empty()) out["pattern"] = fmt::format("^[{}]*$", key.chars);
     return out;
 }
 
-std::string pattern(std::string_view regex) {
-    return fmt::format(R"("type": "string", "pattern": "{}")", regex);
+Schema list_type(const KeySpec& key, const Schema& items) {
+    return with_range({{"type", "array"}, {"items", items}}, key, "minItems", "maxItems");
 }
 
-std::string string_type(const KeySpec& key) {
-    std::string out = R"("type": "string")";
-    if (has_range(key)) out += fmt::format(R"(, "minLength": {}, "maxLength": {})", key.min, key.max);
-    if (!key.chars.empty()) out += ", \"pattern\": " + text(fmt::format("^[{}]*$", key.chars));
-    return out;
+Schema status_ranges() {
+    const auto one = any_of({{"type", "integer"}, {"minimum", 100}, {"maximum", 599}},
+                            pattern("^[1-5][0-9][0-9](-[1-5][0-9][0-9])?$"));
+    return any_of(one, {{"type", "array"}, {"minItems", 1}, {"items", one}});
 }
 
-std::string list_type(const KeySpec& key, const std::string& items) {
-    auto out = fmt::format(R"("type": "array", "items": {{{}}})", items);
-    if (has_range(key) && key.type != ValueType::ranges)
-        out += fmt::format(R"(, "minItems": {}, "maxItems": {})", key.min, key.max);
-    return out;
+Schema choices(const KeySpec& key) {
+    return with_member("enum", text_array(key.choices));
 }
 
-std::string choices(const KeySpec& key) {
-    return fmt::format(R"("enum": [{}])", joined(key.choices, text));
+Schema reference(std::string_view what) {
+    return with_member("$ref", fmt::format("#/$defs/{}", what).c_str());
 }
 
-std::string reference(std::string_view what) {
-    return fmt::format("\"$ref\": \"#/$defs/{}\"", what);
-}
-
-std::string type_of(const KeySpec& key) {
+Schema type_of(const KeySpec& key) {
     switch (key.type) {
         case ValueType::string:
             return string_type(key);
         case ValueType::boolean:
-            return R"("type": "boolean")";
+            return of_type("boolean");
         case ValueType::integer:
-            return R"("type": "integer")" +
-                   (has_range(key) ? fmt::format(R"(, "minimum": {}, "maximum": {})", key.min, key.max) : "");
+            return with_range(of_type("integer"), key, "minimum", "maximum");
         case ValueType::duration:
             return pattern(kDurationPattern);
         case ValueType::address:
@@ -94,15 +103,14 @@ std::string type_of(const KeySpec& key) {
         case ValueType::choice:
             return choices(key);
         case ValueType::strings:
-            if (key.may_be_single)
-                return fmt::format(R"("anyOf": [{{"type": "string"}}, {{{}}}])", list_type(key, R"("type": "string")"));
-            return list_type(key, key.choices.empty() ? R"("type": "string")" : choices(key));
+            if (key.may_be_single) return any_of(of_type("string"), list_type(key, of_type("string")));
+            return list_type(key, key.choices.empty() ? of_type("string") : choices(key));
         case ValueType::prefixes:
             return list_type(key, pattern(kPrefixPattern));
         case ValueType::durations:
             return list_type(key, pattern(kDurationPattern));
         case ValueType::ranges:
-            return fmt::format(R"("anyOf": [{}, {{"type": "array", "minItems": 1, "items": {}}}])", kStatus, kStatus);
+            return status_ranges();
         case ValueType::server:
             return reference("server");
         case ValueType::server_settings:
@@ -116,55 +124,57 @@ std::string type_of(const KeySpec& key) {
         case ValueType::items:
             return list_type(key, reference(key.items));
     }
-    return "";
+    return {};
 }
 
-// The default of the key, as a JSON value.
-std::string fallback(const KeySpec& key) {
-    if (key.type == ValueType::boolean || key.type == ValueType::integer) return std::string(key.fallback);
+// The default of the key.
+boost::json::value fallback(const KeySpec& key) {
+    if (key.type == ValueType::boolean) return key.fallback == "true";
+    if (key.type == ValueType::integer) return std::stoll(std::string(key.fallback));
     if (key.type == ValueType::strings || key.type == ValueType::prefixes || key.type == ValueType::durations ||
         key.type == ValueType::ranges)
-        return fmt::format("[{}]", joined(split_list(key.fallback), text));
-    return text(key.fallback);
+        return text_array(split_list(key.fallback));
+    return boost::json::string(key.fallback);
 }
 
-std::string property(const KeySpec& key) {
-    auto out = fmt::format("{}: {{{}, \"description\": {}", text(key.key), type_of(key), text(key.doc));
-    if (!key.fallback.empty()) out += fmt::format(", \"default\": {}", fallback(key));
-    if (key.audience() != Audience::everybody) out += R"(, "writeOnly": true)";
-    return out + "}";
+Schema properties(std::span<const KeySpec> keys) {
+    Schema out;
+    for (const auto& key : keys) {
+        auto one = type_of(key);
+        one["description"] = key.doc;
+        if (!key.fallback.empty()) one["default"] = fallback(key);
+        if (key.audience() != Audience::everybody) one["writeOnly"] = true;
+        out[key.key] = std::move(one);
+    }
+    return out;
 }
 
-std::string required(std::span<const KeySpec> keys) {
-    if (std::ranges::count(keys, "srv", &KeySpec::key) != 0)
-        return R"("oneOf": [{"required": ["address"]}, {"required": ["srv"]}])";
-    std::string out;
-    for (const auto& key : keys)
-        if (key.required) out += fmt::format("{}{}", out.empty() ? "" : ", ", text(key.key));
-    return fmt::format("\"required\": [{}]", out);
+Schema requiring(std::string_view key) {
+    return with_member("required", text_array({&key, 1}));
 }
 
-// The members of an object schema with these keys and no others.
-std::string object(std::string_view doc, std::span<const KeySpec> keys, std::string_view more = {}) {
-    return fmt::format(
-        "\"type\": \"object\", \"description\": {}, \"additionalProperties\": false, {},\n"
-        "    \"properties\": {{\n      {}{}\n    }}",
-        text(doc), required(keys), joined(keys, property), more);
+// A table with these keys and no others.
+Schema object(std::string_view doc, std::span<const KeySpec> keys) {
+    Schema out{{"type", "object"}, {"description", doc}, {"additionalProperties", false}};
+    if (std::ranges::count(keys, "srv", &KeySpec::key) != 0) {
+        out["oneOf"] = boost::json::array{requiring("address"), requiring("srv")};
+    } else {
+        auto& required = out["required"].emplace_array();
+        for (const auto& key : keys)
+            if (key.required) required.emplace_back(key.key);
+    }
+    out["properties"] = properties(keys);
+    return out;
 }
 
-std::string named(const std::string& each) {
-    return fmt::format(
-        "{{\"type\": \"object\", \"propertyNames\": {{\"pattern\": \"^[{}]{{1,{}}}$\"}}, "
-        "\"additionalProperties\": {{{}}}}}",
-        kNameChars, kMaxName, each);
-}
-
-std::string named(std::string_view doc, std::span<const KeySpec> keys) {
-    return named(object(doc, keys));
+Schema named(const Schema& each) {
+    const auto name = fmt::format("^[{}]{{1,{}}}$", kNameChars, kMaxName);
+    return {
+        {"type", "object"}, {"propertyNames", with_member("pattern", name.c_str())}, {"additionalProperties", each}};
 }
 
 // The schema of one kind of check: the common keys, with `kind` fixed, and the kind's own keys.
-std::string check_of(const KindSpec& kind) {
+Schema check_of(const KindSpec& kind) {
     std::vector<KeySpec> keys(model::check_members().keys().begin(), model::check_members().keys().end());
     if (!kind.has_socket)
         std::erase_if(keys,
@@ -175,7 +185,7 @@ std::string check_of(const KindSpec& kind) {
             key.choices = {&kind.kind, 1};
         }
     keys.insert(keys.end(), kind.keys.begin(), kind.keys.end());
-    return fmt::format("    {{{}}}", object(kind.doc, keys));
+    return object(kind.doc, keys);
 }
 
 std::string_view doc_of(std::string_view section) {
@@ -184,55 +194,76 @@ std::string_view doc_of(std::string_view section) {
     return {};
 }
 
-std::string item_schema(const ItemSpec& spec) {
-    return fmt::format("  \"{}\": {{\"anyOf\": [{{{}}}, {{{}}}]}}", spec.section, pattern(spec.pattern),
-                       object(doc_of(spec.section), spec.keys()));
+Schema check_schema(std::span<const KindSpec> kinds) {
+    boost::json::array names, forms;
+    for (const auto& kind : kinds)
+        names.emplace_back(kind.kind);
+    forms.push_back(with_member("enum", names));
+    for (const auto& kind : kinds)
+        forms.push_back(check_of(kind));
+    return with_member("anyOf", forms);
 }
 
-std::string director_schema() {
-    auto more =
-        fmt::format(R"(, "interfaces": {{"type": "object", "additionalProperties": {{{}}}, "description": {}}})",
-                    string_type(director_keys().front()), text("Other names for interfaces of this file."));
+Schema director_schema() {
+    auto out = object(doc_of("director.NAME"), director_keys());
+    auto& more = out["properties"].as_object();
+    more["interfaces"] = Schema{{"type", "object"},
+                                {"additionalProperties", string_type(director_keys().front())},
+                                {"description", "Other names for interfaces of this file."}};
     for (const auto& [name, members, is_named] : local_sections()) {
         const auto table = object("The keys that can differ between directors.", local_keys(*members));
-        more += fmt::format(",\n      {}: {}", text(name), is_named ? named(table) : "{" + table + "}");
+        more[name] = is_named ? named(table) : table;
     }
-    return named(object(doc_of("director.NAME"), director_keys(), more));
+    return named(out);
 }
 
-std::string server_settings_schema() {
+Schema server_settings_schema() {
     std::vector<KeySpec> keys(model::server_members().keys().begin(), model::server_members().keys().end());
     std::erase_if(keys, [](const KeySpec& key) { return key.key == "address" || key.key == "srv"; });
     return object("The keys of a server, without its address.", keys);
 }
 
+Schema top_properties() {
+    auto out = properties(top_keys());
+    const auto add = [&out](std::string_view name, std::span<const KeySpec> keys) {
+        out[name] = object(doc_of(name), keys);
+    };
+    const auto add_named = [&out](const std::string& name, std::span<const KeySpec> keys) {
+        out[name] = named(object(doc_of(name + ".NAME"), keys));
+    };
+    each_singleton(
+        [&add](std::string_view name, const Members& members, auto /*member*/) { add(name, members.keys()); });
+    add_named("virtual_router", model::router_members().keys());
+    add_named("virtual_service", model::service_members().keys());
+    add_named("server_template", template_keys());
+    add_named("server_group", group_keys());
+    add("service_defaults", model::service_members().keys());
+    add("server_defaults", template_keys());
+    add_named("sync_group", model::sync_group_members().keys());
+    add_named("tracker", model::tracker_members().keys());
+    out["director"] = director_schema();
+    return out;
+}
+
+Schema definitions(std::span<const KindSpec> kinds) {
+    Schema out;
+    for (const auto& spec : item_specs())
+        out[spec.section] = any_of(pattern(spec.pattern), object(doc_of(spec.section), spec.keys()));
+    out["server_settings"] = server_settings_schema();
+    out["server"] = any_of(pattern(kHostPattern), object(doc_of("server"), model::server_members().keys()));
+    out["check"] = check_schema(kinds);
+    return out;
+}
+
 }  // namespace
 
 std::string json_schema(std::span<const KindSpec> kinds) {
-    std::string singletons;
-    each_singleton([&singletons](std::string_view name, const Members& members, auto /*member*/) {
-        singletons += fmt::format("  \"{}\": {{{}}},\n", name, object(doc_of(name), members.keys()));
-    });
-    return fmt::format(
-        "{{\n\"$schema\": \"https://json-schema.org/draft/2020-12/schema\",\n\"title\": \"lvsd.toml\",\n"
-        "\"type\": \"object\", \"additionalProperties\": false,\n\"properties\": {{\n"
-        "  {},\n{}"
-        "  \"virtual_router\": {},\n  \"virtual_service\": {},\n"
-        "  \"server_template\": {},\n  \"server_group\": {},\n"
-        "  \"service_defaults\": {{{}}},\n  \"server_defaults\": {{{}}},\n"
-        "  \"sync_group\": {},\n  \"tracker\": {},\n  \"director\": {}\n}},\n"
-        "\"$defs\": {{\n{},\n  \"server_settings\": {{{}}},\n  \"server\": {{\"anyOf\": [{{{}}}, {{{}}}]}},\n"
-        "  \"check\": {{\"anyOf\": [{{\"enum\": [{}]}},\n{}\n  ]}}\n}}\n}}\n",
-        joined(top_keys(), property), singletons, named(doc_of("virtual_router.NAME"), model::router_members().keys()),
-        named(doc_of("virtual_service.NAME"), model::service_members().keys()),
-        named(doc_of("server_template.NAME"), template_keys()), named(doc_of("server_group.NAME"), group_keys()),
-        object(doc_of("service_defaults"), model::service_members().keys()),
-        object(doc_of("server_defaults"), template_keys()),
-        named(doc_of("sync_group.NAME"), model::sync_group_members().keys()),
-        named(doc_of("tracker.NAME"), model::tracker_members().keys()), director_schema(),
-        joined(item_specs(), item_schema), server_settings_schema(), pattern(kHostPattern),
-        object(doc_of("server"), model::server_members().keys()),
-        joined(kinds, [](const KindSpec& kind) { return text(kind.kind); }), joined(kinds, check_of));
+    return boost::json::serialize(Schema{{"$schema", "https://json-schema.org/draft/2020-12/schema"},
+                                         {"title", "lvsd.toml"},
+                                         {"type", "object"},
+                                         {"additionalProperties", false},
+                                         {"properties", top_properties()},
+                                         {"$defs", definitions(kinds)}});
 }
 
 }  // namespace lvs::config

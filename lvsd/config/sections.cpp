@@ -48,10 +48,10 @@ constexpr std::string_view kDirectorDoc =
 
 constexpr std::array kItems{
     ItemSpec{"address", "address", R"(addresses such as "192.0.2.1/24" or "2001:db8::1/64")",
-             "^([0-9]{1,3}(\\\\.[0-9]{1,3}){3}|[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*)(/[0-9]{1,3})?( .*)?$",
+             "^([0-9]{1,3}(\\.[0-9]{1,3}){3}|[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*)(/[0-9]{1,3})?( .*)?$",
              model::address_members},
     ItemSpec{"peer", "address", R"(peers such as "10.0.0.3" or tables)",
-             "^([0-9]{1,3}(\\\\.[0-9]{1,3}){3}|[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*)( .*)?$", model::peer_members},
+             "^([0-9]{1,3}(\\.[0-9]{1,3}){3}|[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*)( .*)?$", model::peer_members},
     ItemSpec{"route", "to", R"(routes such as "198.51.100.0/24 via 192.0.2.1" or tables)", "^.+$",
              model::route_members},
     ItemSpec{"http_route", "host", R"(tables such as { host = "www.example.org", servers = ["10.0.0.21:80"] })", "^.+$",

@@ -100,7 +100,7 @@ def tree(tmp_path_factory) -> Path:
 
 def test_the_new_kind_is_known_everywhere(tree, tmp_path):
     lvsd = tree / "build/release/bin/lvsd"
-    assert '"begins": {' in run(lvsd, "--print-schema", cwd=tree)
+    assert '"begins":{' in run(lvsd, "--print-schema", cwd=tree)
     assert ".SS banner\n" in run(lvsd, "--print-manual", cwd=tree)
     config = tmp_path / "lvsd.toml"
     service = '[virtual_service.s]\naddress = "192.0.2.1:22"\nservers = ["10.0.0.1"]\n'
@@ -113,7 +113,7 @@ def test_the_new_kind_is_known_everywhere(tree, tmp_path):
 
 def test_the_new_key_is_known_everywhere(tree, tmp_path):
     lvsd = tree / "build/release/bin/lvsd"
-    assert '"nap": {' in run(lvsd, "--print-schema", cwd=tree)
+    assert '"nap":{' in run(lvsd, "--print-schema", cwd=tree)
     assert ".B nap\nHow long lvsd rests.\n" in run(lvsd, "--print-manual", cwd=tree)
     config = tmp_path / "lvsd.toml"
     config.write_text("")

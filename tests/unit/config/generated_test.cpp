@@ -18,10 +18,10 @@ TEST(JsonSchema, KnowsEveryKey) {
     const auto schema = json_schema(test::kKinds);
     for (const auto& section : sections())
         for (const auto& key : section.keys)
-            EXPECT_THAT(schema, HasSubstr("\"" + std::string(key.key) + "\": {"));
+            EXPECT_THAT(schema, HasSubstr("\"" + std::string(key.key) + "\":{"));
     for (const auto& kind : test::kKinds)
         for (const auto& key : kind.keys)
-            EXPECT_THAT(schema, HasSubstr("\"" + std::string(key.key) + "\": {"));
+            EXPECT_THAT(schema, HasSubstr("\"" + std::string(key.key) + "\":{"));
 }
 
 TEST(Manual, KnowsEveryKeyWithItsRangeAndDefault) {
