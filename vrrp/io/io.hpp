@@ -46,11 +46,12 @@
 //   - A second VrrpService in the same network namespace is refused.
 //
 // Files: service.cpp (the owner's side), router.cpp (the configuration of a router for its machine), thread.cpp (the
-// loop), instance.cpp (one machine and its effects), restore.cpp (undoes changes by other
-// programs), link.cpp (interfaces and addresses by rtnetlink), socket.cpp (adverts and announcements), address.cpp
+// loop), instance.cpp (one machine and its effects) with its parts placement.cpp, address_owner.cpp, advert_channel.cpp,
+// announcer.cpp, peers.cpp and reporter.cpp,
+// link.cpp (interfaces and addresses by rtnetlink), socket.cpp (adverts and announcements), address.cpp
 // (addresses, routes and rules in the kernel), route.cpp (messages for routes and rules), route_watch.cpp (detects
 // their removal), device.cpp (virtual MAC), track.cpp (trackers and the operator's commands), arp_probe.cpp (other hosts
-// with our addresses), peers.cpp (the other routers), resume.cpp (heartbeat and restart).
+// with our addresses), resume.cpp (heartbeat and restart).
 #pragma once
 
 #include <map>

@@ -318,20 +318,21 @@ void VrrpThread::on_links() {
     const bool reread = std::exchange(dumps_, links_.dumps()) != dumps_;
     bool other_verdict = changed && watch_interfaces(now);
     for (auto& [key, instance] : instances_)
-        if (changed && instance->lacked_device != (instance->missing_device() != nullptr)) other_verdict = true;
+        if (changed && instance->lacked_device != (instance->placement().missing_device() != nullptr))
+            other_verdict = true;
     if (other_verdict) retrack(now);
     for (auto& [key, instance] : instances_) {
         const auto* link = links_.find(instance->router().interface);
         if (changed) instance->update(now, link);
         // A lost notification may have reported a removed address. And the kernel does not report the routes that it
         // removes itself.
-        if (reread || (changed && instance->depends_on_any_link())) instance->restore(now);
+        if (reread || (changed && instance->placement().depends_on_any_link())) instance->addresses().restore(now);
         for (const auto& gone : links_.removed())
-            instance->on_address_removed(now, gone);
+            instance->addresses().on_address_removed(now, gone);
         for (const auto& taken : links_.duplicates())
-            instance->on_duplicate(now, taken);
+            instance->addresses().on_duplicate(now, taken);
         for (const int device : links_.downed_devices())
-            instance->on_device_down(now, device);
+            instance->addresses().on_device_down(now, device);
         for (const int gone : links_.removed_devices())
             instance->on_device_removed(now, gone, link);
         after(*instance);
@@ -343,8 +344,8 @@ void VrrpThread::on_routes() {
     const auto gone = routes_.read();
     const Time now = now_;
     for (auto& [key, instance] : instances_) {
-        if (!gone.of(key.second) || !instance->has_routes()) continue;
-        instance->restore(now);
+        if (!gone.of(key.second) || !instance->placement().has_routes()) continue;
+        instance->addresses().restore(now);
         after(*instance);
     }
 }
@@ -357,9 +358,9 @@ void VrrpThread::on_results() {
         const auto found = instances_.find({result.router, result.family});
         if (found == instances_.end()) continue;
         auto& instance = *found->second;
-        const auto before = instance.unavailable();
-        instance.on_result(now_, result);
-        other_verdict = other_verdict || instance.unavailable() != before;
+        const auto before = instance.addresses().unavailable();
+        instance.addresses().on_result(now_, result);
+        other_verdict = other_verdict || instance.addresses().unavailable() != before;
         after(instance);
     }
     if (other_verdict && !quit_) retrack(now_);
@@ -500,7 +501,7 @@ void VrrpThread::apply_one(std::uint32_t id, Family family, const Router& router
     add_timer(*instance);
     resolve(*instance);
     find_former(*instance);
-    const auto first = add_handicap(*instance, verdict(*instance), instance->unavailable());
+    const auto first = add_handicap(*instance, verdict(*instance), instance->addresses().unavailable());
     instance->prepare(now, first, options_.is_interim && instance->former ? instance->former->held : held, yields);
     instance->update(now, links_.find(router.interface));
     after(*instance);

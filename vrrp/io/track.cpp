@@ -146,7 +146,7 @@ Verdict VrrpThread::add_handicap(const Instance& instance, const Verdict& verdic
 }
 
 void VrrpThread::update_devices(Time now, Instance& instance) {
-    const auto* device = instance.missing_device();
+    const auto* device = instance.placement().missing_device();
     if (std::exchange(instance.lacked_device, device != nullptr) == (device != nullptr)) return;
     RawEvent event{.kind = Event::Kind::trouble,
                    .router = instance.id(),
@@ -164,7 +164,8 @@ void VrrpThread::retrack(Time now) {
         update_devices(now, *instance);
         instance->next_verdict = verdict(*instance);
         if (!groups_.contains(instance->router().group))
-            instance->next_verdict = add_handicap(*instance, instance->next_verdict, instance->unavailable());
+            instance->next_verdict =
+                add_handicap(*instance, instance->next_verdict, instance->addresses().unavailable());
     }
     for (auto& [name, group] : groups_) {
         std::int32_t sum = 0, of_router = 0;
@@ -176,9 +177,9 @@ void VrrpThread::retrack(Time now) {
             of_router = is_same ? std::min(of_router, adjust) : adjust;
             sum += of_router - before;
         }
-        auto refused = group.front()->unavailable();
+        auto refused = group.front()->addresses().unavailable();
         for (const auto* member : group)
-            refused = combine(refused, member->unavailable());
+            refused = combine(refused, member->addresses().unavailable());
         for (auto* member : group)
             member->next_verdict = add_handicap(*member, {sum, member->next_verdict.fault}, refused);
     }

@@ -106,7 +106,8 @@ protected:
         instance->advance(now);
     }
     void added() {
-        instance->on_result(now, {.kind = AddressJob::Kind::add, .router = 1, .device = 9, .complete = true});
+        instance->addresses().on_result(now,
+                                        {.kind = AddressJob::Kind::add, .router = 1, .device = 9, .complete = true});
     }
     static std::shared_ptr<AddressSet> set_with(RouteMessages route) {
         Plan plan;
@@ -133,7 +134,7 @@ protected:
 TEST_F(InstanceTest, ARestorationThatFallsDueWhileAReloadAddsAddressesWaitsForThem) {
     become_master(router({"10.0.0.1/24"}));
     for (int i = 0; i < 20; ++i) {  // somebody takes it away again and again
-        instance->on_address_removed(now, {.index = 9, .prefix = *parse_prefix("10.0.0.1/24")});
+        instance->addresses().on_address_removed(now, {.index = 9, .prefix = *parse_prefix("10.0.0.1/24")});
         added();
     }
     ASSERT_TRUE(instance->reconfigure(now, router({"10.0.0.1/24", "10.0.0.2/24"})));
@@ -204,9 +205,9 @@ TEST_F(InstanceTest, AnInterfaceThatIsMissingKeepsOnlyItsOwnAddressesAway) {
     auto spec = router({"192.0.2.1/24", "192.0.2.2/24"});
     spec.addresses[1].device = "eth1";
     become_master(spec);
-    EXPECT_EQ(instance->missing_device(), nullptr);
+    EXPECT_EQ(instance->placement().missing_device(), nullptr);
     host.other.up = false;
-    EXPECT_NE(instance->missing_device(), nullptr);
+    EXPECT_NE(instance->placement().missing_device(), nullptr);
     host.other.up = true;
     host.other.index = 7;  // removed and made anew
     instance->update(now, &host.main);
@@ -229,14 +230,14 @@ TEST_F(InstanceTest, AQueueThatIsFullIsTriedAgainAfterAWhile) {
 
 TEST_F(InstanceTest, WhatCouldNotBeAddedIsTriedAgainLessAndLessOften) {
     become_master(router({"10.0.0.1/24"}));
-    instance->restore(now);
-    instance->on_result(now, {.kind = AddressJob::Kind::add, .router = 1, .device_error = EEXIST});
+    instance->addresses().restore(now);
+    instance->addresses().on_result(now, {.kind = AddressJob::Kind::add, .router = 1, .device_error = EEXIST});
     host.jobs.clear();
     for (const auto end = now + 100s; now < end;) {
         const auto posted = host.jobs.size();
         go_on();
         if (host.jobs.size() != posted)
-            instance->on_result(now, {.kind = AddressJob::Kind::add, .router = 1, .device_error = EEXIST});
+            instance->addresses().on_result(now, {.kind = AddressJob::Kind::add, .router = 1, .device_error = EEXIST});
     }
     EXPECT_GE(host.jobs.size(), 6U);
     EXPECT_LE(host.jobs.size(), 9U);
@@ -254,8 +255,8 @@ TEST_F(InstanceTest, WhatCouldNotBeAddedIsTriedAgainLessAndLessOften) {
 TEST_F(InstanceTest, ARouterWithoutItsAddressesOnlyProbesUntilTheKernelTakesThem) {
     const auto spec = router({"10.0.0.1/24"});
     const auto answer = [&](int error) {
-        instance->on_result(now, {.kind = host.jobs.back(), .complete = true, .error = error});
-        instance->track(now, with_refused({}, spec.priority, instance->unavailable()), &host.main);
+        instance->addresses().on_result(now, {.kind = host.jobs.back(), .complete = true, .error = error});
+        instance->track(now, with_refused({}, spec.priority, instance->addresses().unavailable()), &host.main);
     };
     become_master(spec);
     answer(EACCES);
@@ -277,12 +278,13 @@ TEST_F(InstanceTest, ARouterWithoutItsAddressesOnlyProbesUntilTheKernelTakesThem
 TEST_F(InstanceTest, AFailedRemovalIsShownAndTriedAgain) {
     become_master(router({"10.0.0.1/24"}));
     instance->stop(now, Reason::fault);
-    instance->on_result(now, {.kind = AddressJob::Kind::remove, .removal = {Trouble::address_remove, ENOMEM}});
+    instance->addresses().on_result(now,
+                                    {.kind = AddressJob::Kind::remove, .removal = {Trouble::address_remove, ENOMEM}});
     EXPECT_EQ(instance->status().failures.size(), 1U);
     host.jobs.clear();
     go_on();
     EXPECT_EQ(host.jobs, std::vector{AddressJob::Kind::remove});
-    instance->on_result(now, {.kind = AddressJob::Kind::remove});
+    instance->addresses().on_result(now, {.kind = AddressJob::Kind::remove});
     EXPECT_TRUE(instance->status().failures.empty());
 }
 

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Private to lvs_vrrp_io: the adverts of an Instance on the wire: its socket, the routers that get them and whose
+// adverts count, and the heartbeat of our kernel module (io.hpp). Sending and receiving allocate nothing.
+#pragma once
+
+#include "vrrp/io/placement.hpp"
+#include "vrrp/io/reporter.hpp"
+
+namespace lvs::vrrp::io {
+
+class AdvertChannel {
+public:
+    AdvertChannel(const InstanceCore& core, const Placement& placement, Reporter& reporter)
+        : core_(core), placement_(placement), reporter_(reporter) {
+        configure();
+    }
+    void configure();  // takes peers, password and checksum from the router
+
+    // `receiver` gets the adverts that arrive. False: there is no socket; try again at deadline().
+    [[nodiscard]] bool join(Time now, Instance& receiver, const Link& link);
+    void leave(Instance& receiver);
+    [[nodiscard]] std::optional<Time> deadline() const { return join_at_; }
+    void clear_deadline() { join_at_.reset(); }
+
+    // `may_fail`: the interface is lost, so an error is not reported.
+    void send(Time now, std::uint8_t priority, bool may_fail);
+    void adopt_checksum(Checksum checksum);  // unless the configuration names one
+    void note_advert(Time now, const IpHeader& ip_header, const Advert& advert);
+    void note_state_change() { unicast_.note_state_change(); }
+    [[nodiscard]] bool set_member(const model::AdvertMember& member);  // true: it has lacked our adverts
+    void resume(const SavedRole& former);
+
+    [[nodiscard]] const Policy& policy() const { return policy_; }
+    [[nodiscard]] const Unicast& unicast() const { return unicast_; }
+    [[nodiscard]] Checksum checksum() const { return checksum_; }
+
+    [[nodiscard]] model::HeartbeatKey heartbeat_key() const;
+    void end_heartbeat();
+    [[nodiscard]] Time last_advert(Time now, Time own) const;
+
+private:
+    [[nodiscard]] int transmit(const Advert& advert, const IpAddress& destination);  // 0 or an errno
+    void send_copies(const Advert& advert);
+    void renew_heartbeat(Time now, const Advert& advert);
+
+    const InstanceCore& core_;
+    const Placement& placement_;
+    Reporter& reporter_;
+    Policy policy_;
+    Unicast unicast_;                              // empty with `peers`
+    Checksum checksum_ = Checksum::pseudo_header;  // keepalived and FRR accept no other by default
+    AdvertPort* port_ = nullptr;
+    std::optional<Time> join_at_;
+    Retry joining_again_;
+};
+
+}  // namespace lvs::vrrp::io

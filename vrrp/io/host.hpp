@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Private to lvs_vrrp_io: the types that an Instance shares with its parts and with the VrrpThread. VRRP thread only.
+#pragma once
+
+#include <algorithm>
+#include <expected>
+#include <utility>
+#include "vrrp/io/address.hpp"
+#include "vrrp/io/link.hpp"
+#include "vrrp/io/router.hpp"
+#include "vrrp/io/socket.hpp"
+
+namespace lvs::vrrp::io {
+
+// An Event without its strings, so that the VRRP thread never allocates one.
+struct RawEvent {
+    Event::Kind kind = Event::Kind::state;
+    std::uint32_t router = 0;  // 0: the VRRP service as a whole
+    std::uint64_t seq = 0;
+    Time time{};
+    Family family = Family::ipv4;
+    State from = State::initialize, to = State::initialize;
+    Reason reason = Reason::started;
+    std::uint8_t priority = 0;
+    Waiting waiting = Waiting::none;
+    Trouble trouble = Trouble::none;
+    int error = 0;
+    Discard discard = Discard::truncated;
+    std::optional<IpAddress> address = std::nullopt;
+    std::uint8_t heard_version = 0;
+    Duration heard_interval{};
+    std::optional<PeerAdvert> other = std::nullopt;
+    std::array<char, 16> device{};  // ends with a zero
+    lvs::Time owners_time{};        // `time` by the owner's clock: emit() sets it
+};
+
+class Instance;
+
+// The socket of one interface and family, and the instances that use it.
+struct AdvertPort {
+    AdvertSocket socket;
+    int index = 0;
+    Family family = Family::ipv4;
+    std::array<Instance*, 256> by_vrid{};
+    std::size_t users = 0;
+};
+
+// The VrrpThread's functions for its instances.
+class Host {
+public:
+    virtual ~Host() = default;
+    virtual void emit(RawEvent event) = 0;
+    virtual void wake_owner() = 0;  // the status has changed without an event
+    // Returns nullptr and sets `error` if the socket cannot be opened.
+    virtual AdvertPort* join(Instance& instance, const Link& link, int& error) = 0;
+    virtual void leave(Instance& instance, AdvertPort& port) = 0;
+    virtual void post(AddressJob job) = 0;
+    [[nodiscard]] virtual const Link* link(const std::string& name) const = 0;
+    virtual std::expected<std::size_t, int> send_frames(int index, std::span<const FrameSocket::Frame> frames) = 0;
+    // Rate limit for events that other hosts or programs cause. True if one may be reported now.
+    [[nodiscard]] virtual bool may_emit(Time now) = 0;
+    virtual int send_frame(int index, std::span<const std::uint8_t> frame) = 0;
+    [[nodiscard]] virtual model::Heartbeat* heartbeat() const = 0;  // null: there is none
+};
+
+// Exponential back-off for retries, from 1 s to 30 s.
+class Retry {
+public:
+    [[nodiscard]] Time next(Time now) { return now + std::exchange(wait_, std::min(2 * wait_, kLongest)); }
+    void reset() { wait_ = kFirst; }
+
+private:
+    static constexpr Duration kFirst = std::chrono::seconds(1), kLongest = std::chrono::seconds(30);
+    Duration wait_ = kFirst;
+};
+
+// The facts that every part of an Instance reads. Only the Instance changes them, so no part can drive the machine.
+struct InstanceCore {
+    Host& host;
+    const std::uint32_t id;
+    const Family family;
+    Router router;
+    Machine machine;
+    int index = 0;  // the interface, while the router runs
+    Mac mac{};      // the virtual MAC, or that of the interface
+};
+
+}  // namespace lvs::vrrp::io

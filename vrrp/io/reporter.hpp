@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Private to lvs_vrrp_io: the failures of an Instance, and the events about them. It never allocates.
+#pragma once
+
+#include "vrrp/io/host.hpp"
+
+namespace lvs::vrrp::io {
+
+class Reporter {
+public:
+    explicit Reporter(const InstanceCore& core) : core_(core) {}
+
+    void report(Time now, const Failure& failure);  // without an error: its end
+    [[nodiscard]] const Failure& last(Trouble what) const { return failures_[static_cast<std::size_t>(what)]; }
+    [[nodiscard]] std::span<const Failure> failures() const { return failures_; }
+    // An event alone. `error` is an errno, or 0.
+    void trouble(Time now, Trouble what, int error, std::optional<IpAddress> address = std::nullopt);
+    // `advert`: null if it could not be read.
+    void emit_discard(Time now, Discard discard, const IpAddress& source, const Advert* advert);
+
+private:
+    const InstanceCore& core_;
+    std::array<Failure, kTroubles> failures_{};
+    std::array<std::optional<Time>, kDiscards> reported_{};
+};
+
+}  // namespace lvs::vrrp::io
