@@ -8,7 +8,7 @@ lvs_library(lvs_ctl bus.cpp fetch.cpp terminal.cpp table.cpp cells.cpp status.cp
     trace/trace.cpp trace/trace_url.cpp trace/packets.cpp trace/capture.cpp top/top.cpp top/panels.cpp effects.cpp)
 lvs_library(lvs_ctl_new config/first_config.cpp)
 target_link_libraries(lvs_ctl_new PUBLIC lvs_base)
-target_link_libraries(lvs_ctl PUBLIC lvs_ipvs lvs_state PRIVATE lvs_proxy_router PkgConfig::SYSTEMD)
+target_link_libraries(lvs_ctl PUBLIC lvs_ipvs lvs_state PRIVATE lvs_proxy_router Boost::json PkgConfig::SYSTEMD)
 
 # One file per group of commands; each has a table that main.cpp goes through.
 add_executable(lvsctl main.cpp outcome.cpp show.cpp watch.cpp apply.cpp change.cpp cluster.cpp config/config_check.cpp

@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <thread>
 
+#include <boost/json/serialize.hpp>
 #include "lvsd/ctl/command.hpp"
 #include "lvsd/ctl/lists.hpp"
 #include "lvsd/ctl/outcome.hpp"
@@ -191,9 +192,11 @@ public:
     int run(const Context& context) override {
         const auto json = fetch_description(context.source);
         const auto snapshot = json ? state::parse_json(*json) : std::unexpected(json.error());
-        if (context.json)
-            return report_json(fmt::format("{{\"lvsctl\":\"{}\",\"lvsd\":{}}}", LVSD_VERSION,
-                                           snapshot ? state::json_text(snapshot->daemon.version) : "null"));
+        if (context.json) {
+            boost::json::object versions{{"lvsctl", LVSD_VERSION}, {"lvsd", nullptr}};
+            if (snapshot) versions["lvsd"] = snapshot->daemon.version;
+            return report_json(boost::json::serialize(versions));
+        }
         return print(fmt::format("lvsctl {}\n{}\n", LVSD_VERSION,
                                  snapshot ? "lvsd " + printable(snapshot->daemon.version) : "lvsd not reachable"));
     }

@@ -14,6 +14,7 @@
 #include <iostream>
 #include <sstream>
 
+#include <boost/json/serialize.hpp>
 #include "lvsd/ctl/lvsd_program.hpp"
 #include "lvsd/ctl/outcome.hpp"
 
@@ -131,8 +132,8 @@ int ConfigNew::run(const Context& context) {
     }
     report_changed(!has_key || former.str() != text);
     if (context.json)
-        return report_json(fmt::format(R"({{"file":{},"key_file":{},"new_key":{}}})", state::json_text(file_),
-                                       state::json_text(key), !has_key));
+        return report_json(boost::json::serialize(boost::json::object{
+            {"file", state::to_utf8(file_)}, {"key_file", state::to_utf8(key)}, {"new_key", !has_key}}));
     fmt::print("{}: written; lvsd accepts it\n", file_);
     fmt::print("{}: {}; both directors need the same key, so copy this file from one to the other\n", key,
                has_key ? "exists" : "written");

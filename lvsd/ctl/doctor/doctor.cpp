@@ -8,6 +8,7 @@
 #include <map>
 #include <utility>
 
+#include <boost/json/serialize.hpp>
 #include "lvsd/ctl/cells.hpp"
 
 namespace lvs::ctl {
@@ -171,11 +172,11 @@ std::string findings_text(const std::vector<Finding>& findings, const View& view
 }
 
 std::string findings_json(const std::vector<Finding>& findings) {
-    std::string out;
+    boost::json::array out;
     for (const auto& each : findings)
-        out += fmt::format("{}{{\"what\":{},\"evidence\":{},\"command\":{}}}", out.empty() ? "" : ",",
-                           json_text(each.what), json_text(each.evidence), json_text(each.command));
-    return "[" + out + "]\n";
+        out.push_back(boost::json::object{
+            {"what", to_utf8(each.what)}, {"evidence", to_utf8(each.evidence)}, {"command", to_utf8(each.command)}});
+    return boost::json::serialize(out) + '\n';
 }
 
 }  // namespace lvs::ctl

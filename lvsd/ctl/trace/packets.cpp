@@ -6,6 +6,7 @@
 #include <netinet/tcp.h>
 
 #include <algorithm>
+#include <boost/json/serialize.hpp>
 
 namespace lvs::ctl {
 namespace {
@@ -139,11 +140,10 @@ std::string PacketTrace::text(const View& view) const {
 }
 
 std::string PacketTrace::json() const {
-    std::string legs;
+    boost::json::array legs;
     for (const auto& [leg, count] : counts_)
-        legs += fmt::format("{}{{\"what\":{},\"packets\":{}}}", legs.empty() ? "" : ",", state::json_text(leg.second),
-                            count);
-    return fmt::format("{{\"seen\":[{}],\"verdict\":{}}}\n", legs, state::json_text(verdict()));
+        legs.push_back(boost::json::object{{"what", state::to_utf8(leg.second)}, {"packets", count}});
+    return boost::json::serialize(boost::json::object{{"seen", legs}, {"verdict", state::to_utf8(verdict())}}) + '\n';
 }
 
 }  // namespace lvs::ctl

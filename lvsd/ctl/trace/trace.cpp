@@ -8,6 +8,7 @@
 #include <array>
 #include <bit>
 
+#include <boost/json/serialize.hpp>
 #include "lvsd/ctl/cells.hpp"
 
 namespace lvs::ctl {
@@ -264,17 +265,18 @@ std::string why_not(const Server& server) {
 }
 
 std::string trace_json(const Traced& traced) {
-    std::string open, others;
+    boost::json::array open, others;
     for (const auto& row : traced.open)
-        open +=
-            fmt::format("{}{{\"client\":\"{}\",\"server\":\"{}\",\"state\":{},\"left_s\":{}}}", open.empty() ? "" : ",",
-                        to_string(row.client), to_string(row.server), json_text(row.state), row.left);
+        open.push_back(boost::json::object{{"client", to_string(row.client)},
+                                           {"server", to_string(row.server)},
+                                           {"state", to_utf8(row.state)},
+                                           {"left_s", row.left}});
     for (const auto& [server, why] : traced.others)
-        others += fmt::format("{}{{\"server\":\"{}\",\"why\":{}}}", others.empty() ? "" : ",", to_string(server),
-                              json_text(why));
-    return fmt::format("{{\"server\":{},\"why\":{},\"connections\":[{}],\"others\":[{}]}}\n",
-                       traced.server ? "\"" + to_string(*traced.server) + "\"" : "null", json_text(traced.why), open,
-                       others);
+        others.push_back(boost::json::object{{"server", to_string(server)}, {"why", to_utf8(why)}});
+    boost::json::object out{
+        {"server", nullptr}, {"why", to_utf8(traced.why)}, {"connections", open}, {"others", others}};
+    if (traced.server) out["server"] = to_string(*traced.server);
+    return boost::json::serialize(out) + '\n';
 }
 
 }  // namespace lvs::ctl
