@@ -16,7 +16,7 @@ struct TableRead {  // the kernel's table, or some services of it
     bool whole = false;
 };
 struct GenerationRead {};  // the module was asked for its generation, instead of reading the table
-using ReconcileEvent = std::variant<Applied, Drifted, Troubled, Recovered, Adopted, TableRead, GenerationRead>;
+using ReconcileEvent = std::variant<Applied, Drifted, Failed, Recovered, Adopted, TableRead, GenerationRead>;
 
 inline constexpr std::string_view kSloppy = "sloppy_tcp", kConntrack = "conntrack";
 

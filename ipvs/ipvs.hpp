@@ -95,7 +95,7 @@ struct Dest {
     DestSettings settings;
     // Read from the kernel, ignored by diff():
     std::uint32_t active_connections = 0, inactive_connections = 0, persistent_connections = 0;
-    std::uint64_t no_port = 0;  // connections that were refused because all ports of `sources` were in use
+    std::uint64_t source_port_exhausted = 0;  // connections refused for lack of a port of `sources`
     Counters counters;
 };
 
@@ -128,7 +128,7 @@ struct Change {
 // network namespace was created.
 struct Limits {
     std::uint32_t connections = 0;  // now, persistence templates included
-    std::uint32_t most = 0;
+    std::uint32_t max = 0;
     std::uint64_t refused = 0;    // new connections dropped at the limit or for lack of memory
     std::uint64_t displaced = 0;  // old connections removed to make room for new ones
     std::uint64_t delayed = 0;    // SYNs dropped during a flood; the clients must retransmit them

@@ -9,8 +9,8 @@
 namespace lvs::ipvs {
 namespace {
 
-constexpr std::size_t kMostHeard = 10'000;  // after more changes during one cycle, the whole table is read
-constexpr unsigned kMostStale = 2;          // after so many stale applies, a job expects no generation
+constexpr std::size_t kMaxNotified = 10'000;  // after more changes during one cycle, the whole table is read
+constexpr unsigned kMaxStale = 2;             // after so many stale applies, a job expects no generation
 constexpr Duration kCountersAge = std::chrono::seconds(60);
 
 std::set<ServiceKey> services_of(const std::vector<Command>& commands) {
@@ -114,7 +114,7 @@ void Reconcile::reconcile_services(Time now, std::set<ServiceKey> keys, Effects&
 
 void Reconcile::set_interval(Time now, Duration interval) {
     options_.interval = interval;
-    if (next_check_ && !troubled_) next_check_ = std::min(*next_check_, now + interval);
+    if (next_check_ && !has_failed_) next_check_ = std::min(*next_check_, now + interval);
 }
 
 void Reconcile::reconcile_now(Time now, Effects& out) {
@@ -138,7 +138,7 @@ void Reconcile::on_read(Time now, Result<Table> table, std::optional<Generation>
         known_.clear();  // the known entries may no longer exist
         read_whole_ = false;
         lose_track();
-        return trouble(now, table.error(), out);
+        return on_failure(now, table.error(), out);
     }
     if (!scope_) {
         at_ = generation;
@@ -156,7 +156,7 @@ void Reconcile::on_applied(Time now, ApplyReport report, Effects& out) {
     errors_ = std::move(report.errors);
     if (report.fatal) {
         lose_track();
-        return trouble(now, std::move(report.fatal), out);
+        return on_failure(now, std::move(report.fatal), out);
     }
     if (report.stale) {  // another program changed the table first: read its change, then apply the rest
         ++stale_;
@@ -183,7 +183,7 @@ void Reconcile::on_generation(Time now, const Result<std::optional<Generation>>&
 void Reconcile::on_changes(Time now, const Changes& changes, Effects& out) {
     if (!has_desired_ || stopping_) return;
     if (state_ != State::idle) {
-        deferred_.lost = deferred_.lost || changes.lost || deferred_.changes.size() > kMostHeard;
+        deferred_.lost = deferred_.lost || changes.lost || deferred_.changes.size() > kMaxNotified;
         if (!deferred_.lost)
             deferred_.changes.insert(deferred_.changes.end(), changes.changes.begin(), changes.changes.end());
         return;
@@ -266,8 +266,8 @@ void Reconcile::take_changes(const Changes& changes) {
         at_ = change.generation;
         if (change.key) changed_.insert(*change.key);
     }
-    const bool heard = changes.lost || !changes.changes.empty();
-    if (heard && !at_ && !troubled_) must_check_again_ = true;
+    const bool has_changes = changes.lost || !changes.changes.empty();
+    if (has_changes && !at_ && !has_failed_) must_check_again_ = true;
 }
 
 void Reconcile::lose_track() {
@@ -310,7 +310,7 @@ void Reconcile::decide(Time now, Effects& out) {
     scope_ = services_of(commands);
     state_ = State::applying;
     auto services = services_for(commands);
-    out.emplace_back(StartApply{{std::move(commands), std::move(services), stale_ < kMostStale ? at_ : std::nullopt}});
+    out.emplace_back(StartApply{{std::move(commands), std::move(services), stale_ < kMaxStale ? at_ : std::nullopt}});
 }
 
 // Returns the complete desired settings of all services that the commands change but do not add.
@@ -340,7 +340,7 @@ void Reconcile::verify(Time now, Effects& out) {
     auto rest = differences();
     drop_refused(rest);
     if (!errors_.empty()) {
-        trouble(now, std::nullopt, out);
+        on_failure(now, std::nullopt, out);
         settled_ = rest.empty() && state_ == State::idle;
         return;
     }
@@ -348,7 +348,7 @@ void Reconcile::verify(Time now, Effects& out) {
     Error error{std::make_error_code(std::errc::io_error),
                 fmt::format("ipvs: {} of {} changes are not to be seen in the kernel, the first: {}", rest.size(),
                             commands_, to_string(rest.front()))};
-    trouble(now, std::move(error), out);
+    on_failure(now, std::move(error), out);
 }
 
 void Reconcile::settle(Time now, Effects& out) {
@@ -356,28 +356,28 @@ void Reconcile::settle(Time now, Effects& out) {
     stale_ = 0;
     settled_ = true;
     if (!refused_.empty()) return finish_cycle(now, out);  // settled, except for the refused services
-    if (std::exchange(troubled_, false)) out.emplace_back(Recovered{});
+    if (std::exchange(has_failed_, false)) out.emplace_back(Recovered{});
     retry_ = {};
     own_desired(out);
     if (owned_.size() != desired_.size()) owned_ = keys_of(desired_);
     finish_cycle(now, out);
 }
 
-void Reconcile::trouble(Time now, std::optional<Error> error, Effects& out) {
+void Reconcile::on_failure(Time now, std::optional<Error> error, Effects& out) {
     if (errors_.empty()) refused_.clear();  // the error concerns the whole table
-    troubled_ = true;
+    has_failed_ = true;
     settled_ = false;
     stale_ = 0;
     retry_ = retry_ == Duration{} ? options_.retry_first : std::min(retry_ * 2, options_.retry_limit);
     retry_at_ = now + retry_;
-    out.emplace_back(Troubled{std::move(error), std::exchange(errors_, {}), retry_});
+    out.emplace_back(Failed{std::move(error), std::exchange(errors_, {}), retry_});
     finish_cycle(now, out);
 }
 
 void Reconcile::finish_cycle(Time now, Effects& out) {
     state_ = State::idle;
     is_rest_right_ = false;
-    auto usual = now + (troubled_ && refused_.empty() ? retry_ : options_.interval);
+    auto usual = now + (has_failed_ && refused_.empty() ? retry_ : options_.interval);
     if (!refused_.empty()) usual = std::min(usual, std::max(now, retry_at_));
     next_check_ = std::min(usual, std::exchange(postponed_, std::nullopt).value_or(usual));
     if (stopping_ == OnStop::remove && !std::exchange(removing_, true)) {

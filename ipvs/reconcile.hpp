@@ -111,23 +111,23 @@ struct Applied {  // commands were carried out and seen in the kernel
 struct Drifted {  // another program changed our services; `repairs` undo the change
     std::vector<Command> repairs;
 };
-struct Troubled {  // the kernel is not as desired; tried again after `retry_after`
+struct Failed {  // the kernel is not as desired; tried again after `retry_after`
     std::optional<Error> error;
     std::vector<CommandError> errors;
     Duration retry_after{};
 };
-struct Recovered {};  // the kernel is as desired again after trouble
+struct Recovered {};  // the kernel is as desired again after a failure
 struct Adopted {      // desired services that another program had added; lvsd owns them from now on
     std::vector<ServiceKey> services;
 };
 
 using Effect =
-    std::variant<StartRead, StartApply, ReadGeneration, Stopped, Applied, Drifted, Troubled, Recovered, Adopted>;
+    std::variant<StartRead, StartApply, ReadGeneration, Stopped, Applied, Drifted, Failed, Recovered, Adopted>;
 using Effects = std::vector<Effect>;
 
 struct ReconcileOptions {
     Duration interval = std::chrono::seconds(10);     // between checks of the whole table
-    Duration retry_first = std::chrono::seconds(1);   // after trouble: doubled from here ...
+    Duration retry_first = std::chrono::seconds(1);   // after a failure: doubled from here ...
     Duration retry_limit = std::chrono::seconds(30);  // ... up to here
 };
 
@@ -187,10 +187,10 @@ private:
     void decide(Time now, Effects& out);
     void verify(Time now, Effects& out);
     void settle(Time now, Effects& out);
-    void trouble(Time now, std::optional<Error> error, Effects& out);
+    void on_failure(Time now, std::optional<Error> error, Effects& out);
     void finish_cycle(Time now, Effects& out);
     // True if known_ is good enough to compute which services a change of the desired table affects.
-    [[nodiscard]] bool is_known() const { return read_whole_ && (!troubled_ || !refused_.empty()); }
+    [[nodiscard]] bool is_known() const { return read_whole_ && (!has_failed_ || !refused_.empty()); }
     void own_desired(Effects& out);
     [[nodiscard]] std::vector<Command> differences() const;
     [[nodiscard]] Scope scope_of_change() const;
@@ -208,7 +208,7 @@ private:
     bool settled_ = false;           // the kernel matches desired_, except for refused_
     bool is_rest_right_ = false;     // the kernel matches desired_ outside of scope_
     bool has_new_keys_ = false;      // desired_ may have services that owned_ lacks
-    bool troubled_ = false;
+    bool has_failed_ = false;
     std::optional<OnStop> stopping_;
     bool removing_ = false;             // the final cycle, which removes our services, has begun
     Scope scope_;                       // the scope of the running read

@@ -17,8 +17,8 @@ using namespace std::chrono_literals;
 
 // The first round waits until the kernel has dropped the connections. The last entry only ends the list.
 constexpr std::array<Duration, 6> kRounds{20ms, 600ms, 1500ms, 3500ms, 7s, 8s};
-constexpr std::size_t kMostLists = 16, kTcpHeader = 20;
-constexpr std::uint8_t kMostResets = 8;  // for one session, whatever anybody sends
+constexpr std::size_t kMaxLists = 16, kTcpHeader = 20;
+constexpr std::uint8_t kMaxResets = 8;  // for one session, whatever anybody sends
 constexpr std::uint8_t kSyn = 0x02, kRst = 0x04, kAck = 0x10;
 
 void append_number(std::vector<std::uint8_t>& out, std::uint32_t value, unsigned bytes) {
@@ -82,7 +82,7 @@ bool SessionList::add(std::string_view line) {
     if (forward)
         sessions_.try_emplace({row->client, row->service},
                               TcpSession{row->client, row->service, row->server, *forward});
-    return sessions_.size() < kMost;
+    return sessions_.size() < kMax;
 }
 
 // The columns are those of ip_vs_conn, with the address and the port of the source before the state.
@@ -127,7 +127,7 @@ std::vector<TcpSession> SessionList::take() {
 
 void Resets::add(std::vector<TcpSession> sessions) {
     if (sessions.empty()) return;
-    if (lists_.size() == kMostLists) lists_.pop_front();
+    if (lists_.size() == kMaxLists) lists_.pop_front();
     lists_.push_back({std::move(sessions)});
 }
 
@@ -162,7 +162,7 @@ void Resets::on_segment(const IpAddress& sender, std::span<const std::uint8_t> t
             if (session.service.port != number_in(tcp.subspan(2, 2))) continue;
             session.is_closed |= (tcp[13] & kRst) != 0;
             const bool is_direct = session.forward == Forward::dr;
-            if ((!is_direct && !is_nat(session.forward)) || session.source || session.resets == kMostResets ||
+            if ((!is_direct && !is_nat(session.forward)) || session.source || session.resets == kMaxResets ||
                 session.server.address.family() != sender.family())
                 continue;
             ++session.resets;

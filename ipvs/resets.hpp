@@ -38,7 +38,7 @@ struct TcpSession {
 // firewall mark it takes all sessions of the server.
 class SessionList {
 public:
-    static constexpr std::size_t kMost = 100'000;
+    static constexpr std::size_t kMax = 100'000;
 
     explicit SessionList(Departures departures);
     [[nodiscard]] bool add(std::string_view line);   // false: the list is full

@@ -40,7 +40,7 @@ private:
 
 // The next two read the whole table, too.
 struct Sampling {
-    std::size_t most = 0;
+    std::size_t max = 0;
     bool with_udp = false;               // our module does not send every UDP flow to its peers
     std::vector<std::uint32_t> among{};  // fingerprints; empty: any
 };

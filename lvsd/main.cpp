@@ -127,6 +127,7 @@ boost::json::array as_json(const std::vector<lvs::config::Diagnostic>& list) {
                                 {"column", each.column},
                                 {"message", to_utf8(each.message)}};
         if (!each.command.empty()) one["command"] = to_utf8(each.command);
+        if (each.host_fault != lvs::model::HostFault::none) one["host_fault"] = to_string(each.host_fault);
         out.push_back(std::move(one));
     }
     return out;

@@ -14,18 +14,18 @@ std::string describe_refusal(const Event& event, const model::VirtualRouter& rou
     const auto here = fmt::format("[virtual_router.{}]", router.name);
     switch (event.discard) {
         case Discard::version:
-            if (event.heard_version == 0) return "";
+            if (event.received_version == 0) return "";
             return fmt::format(
                 "the sender speaks VRRP version {}, but {} has `version = {}`, so both directors can be master; use "
                 "the "
                 "same version: `version` in lvsd, `vrrp_version` in keepalived",
-                event.heard_version, here, router.version);
+                event.received_version, here, router.version);
         case Discard::interval:
-            if (event.heard_interval == Duration{}) return "";
+            if (event.received_interval == Duration{}) return "";
             return fmt::format(
                 "the sender has an advert interval of {}, but {} has {}; with VRRP version 2 both need the same "
                 "`advert_interval`",
-                lvs::to_string(event.heard_interval), here, lvs::to_string(router.advert_interval));
+                lvs::to_string(event.received_interval), here, lvs::to_string(router.advert_interval));
         case Discard::authentication:
             return fmt::format("the sender has another `password` than {}", here);
         case Discard::source:
@@ -41,25 +41,25 @@ std::string describe_refusal(const Event& event, const model::VirtualRouter& rou
     }
 }
 
-std::string describe_trouble(const Event& event, const model::VirtualRouter* router) {
-    auto text = fmt::format("{}", to_string(event.trouble));
+std::string describe_problem(const Event& event, const model::VirtualRouter* router) {
+    auto text = fmt::format("{}", to_string(event.problem));
     if (event.address) text += " " + to_string(*event.address);
-    if (event.trouble == Trouble::discarded) {
+    if (event.problem == Problem::discarded) {
         text += fmt::format(": {}", to_string(event.discard));
         const auto more = router == nullptr ? "" : describe_refusal(event, *router);
         if (!more.empty()) text += ": " + more;
     }
-    if (event.trouble == Trouble::stray_removed)
+    if (event.problem == Problem::stray_removed)
         text += ": this backup had the address of the master, from another program or the network settings; removed it";
-    if (event.trouble == Trouble::stray_left)
+    if (event.problem == Problem::stray_left)
         text += ": this backup has the address of the master, from another program or the network settings; remove it";
-    if (event.trouble == Trouble::device)
+    if (event.problem == Problem::device)
         text += event.device.empty() ? ": all interfaces of the addresses and routes work again"
                                      : fmt::format(
                                            " {}: it is missing, down or without carrier; another director "
                                            "takes over if it can",
                                            event.device);
-    if (event.trouble == Trouble::heartbeat) text += ": the kernel module cannot send the adverts if lvsd stalls";
+    if (event.problem == Problem::heartbeat) text += ": the kernel module cannot send the adverts if lvsd stalls";
     if (event.error != 0) text += fmt::format(": {}", std::strerror(event.error));
     if (event.error == ENODEV && event.address && router != nullptr)
         for (const auto* list : {&router->addresses, &router->excluded})
@@ -136,8 +136,8 @@ std::string explain(Reason reason, const std::optional<PeerAdvert>& other) {
 }
 
 std::string describe(const Failure& failure) {
-    return describe_trouble(
-        {.router = {}, .trouble = failure.trouble, .error = failure.error, .address = failure.address}, nullptr);
+    return describe_problem(
+        {.router = {}, .problem = failure.problem, .error = failure.error, .address = failure.address}, nullptr);
 }
 
 std::string describe(const Event& event, const model::VirtualRouter* router) {
@@ -146,8 +146,8 @@ std::string describe(const Event& event, const model::VirtualRouter* router) {
             return std::string(to_string(event.reason));
         case Event::Kind::waiting:
             return describe_waiting(event.waiting, router);
-        case Event::Kind::trouble:
-            return describe_trouble(event, router);
+        case Event::Kind::problem:
+            return describe_problem(event, router);
     }
     return "?";
 }

@@ -16,7 +16,7 @@ namespace lvs::vrrp {
 enum class Waiting : std::uint8_t { none, interface, link, address, fault, virtual_address };
 [[nodiscard]] std::string_view to_string(Waiting waiting);  // "interface"
 
-enum class Trouble : std::uint8_t {
+enum class Problem : std::uint8_t {
     none,
     realtime,        // no SCHED_FIFO: timing depends on the load
     memory_lock,     // memory may be swapped out
@@ -39,12 +39,12 @@ enum class Trouble : std::uint8_t {
     duplicate,       // duplicate address detection found another host with `address`
     device,          // `device` is missing, down or without carrier; an empty name: all interfaces work again
 };
-[[nodiscard]] std::string_view to_string(Trouble trouble);  // "address-add"
-inline constexpr std::size_t kTroubles = static_cast<std::size_t>(Trouble::device) + 1;
+[[nodiscard]] std::string_view to_string(Problem problem);  // "address-add"
+inline constexpr std::size_t kProblems = static_cast<std::size_t>(Problem::device) + 1;
 
-// A trouble that lasts.
+// A problem that lasts.
 struct Failure {
-    Trouble trouble = Trouble::none;
+    Problem problem = Problem::none;
     int error = 0;  // errno; 0: there is no failure
     std::optional<IpAddress> address = std::nullopt;
 };
@@ -59,7 +59,7 @@ struct PeerAdvert {
 
 // An event of the VRRP service. All events form one sequence.
 struct Event {
-    enum class Kind : std::uint8_t { state, waiting, trouble };
+    enum class Kind : std::uint8_t { state, waiting, problem };
     Kind kind = Kind::state;
     std::uint64_t seq = 0;  // without gaps, unless the owner did not drain for kEventCapacity events
     lvs::Time time{};
@@ -69,14 +69,14 @@ struct Event {
     Reason reason = Reason::started;
     std::uint8_t priority = 0;        // state: the effective one
     Waiting waiting = Waiting::none;  // waiting: none = it runs again
-    Trouble trouble = Trouble::none;
-    int error = 0;  // trouble: errno
+    Problem problem = Problem::none;
+    int error = 0;  // problem: errno
     Discard discard = Discard::truncated;
     std::optional<IpAddress> address = std::nullopt;
-    std::uint8_t heard_version = 0;                  // discarded: the advert's version; 0: not known
-    Duration heard_interval{};                       // discarded: the advert's interval
+    std::uint8_t received_version = 0;               // discarded: the advert's version; 0: not known
+    Duration received_interval{};                    // discarded: the advert's interval
     std::optional<PeerAdvert> other = std::nullopt;  // state
-    std::string device{};                            // trouble: an interface that an address or a route names
+    std::string device{};                            // problem: an interface that an address or a route names
     bool is_of_removed = false;                      // a reload has removed the router; another one may have its name
 };
 

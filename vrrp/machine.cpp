@@ -124,13 +124,13 @@ void Machine::on(Time now, const Hold&, Effects& out) {
 }
 
 void Machine::on(Time, const Release&, Effects&) {
-    held_ = yields_ = false;
+    held_ = preempt_suspended_ = false;
 }
 
 // An owner always preempts other masters (6.1), so it ignores Failover.
 void Machine::on(Time now, const Failover&, Effects& out) {
     if (state_ != State::master || priority_.value() == kOwner) return;
-    yields_ = true;
+    preempt_suspended_ = true;
     send(now, 0, out);
     become_backup(now, Reason::failover, master_down() + regroup_delay(), out);
 }
@@ -231,17 +231,18 @@ void Machine::start_skew_timer(Time now, Reason reason) {
     down_reason_ = reason;
 }
 
-// True if the master has a handicap and this backup has none.
+// True if the master has a priority penalty and this backup has none.
 bool Machine::must_preempt(const Received& input) const {
-    if (held_ || input.advert.priority > kHandicapped || priority_.value() <= kHandicapped) return false;
-    const bool has_fallen = master_ == input.source && master_priority_ > kHandicapped;
-    return has_fallen || (config_.expects_handicaps && !yields_);
+    if (held_ || input.advert.priority > kMaxPenalizedPriority || priority_.value() <= kMaxPenalizedPriority)
+        return false;
+    const bool has_fallen = master_ == input.source && master_priority_ > kMaxPenalizedPriority;
+    return has_fallen || (config_.expects_penalties && !preempt_suspended_);
 }
 
 // True if this backup does not preempt a master of lower priority now.
 bool Machine::tolerates_lower(Time now) {
     if (priority_.value() == kOwner) return false;  // (6.1) the owner preempts regardless of Preempt_Mode
-    if (!config_.preempt || held_ || yields_) return true;
+    if (!config_.preempt || held_ || preempt_suspended_) return true;
     if (!lower_since_) lower_since_ = now;
     return now < *lower_since_ + config_.preempt_delay;
 }
@@ -279,7 +280,7 @@ void Machine::receive_as_master(Time now, const Received& input, Effects& out) {
 
 // Neighbours may have learned the other master's MAC address, so this master announces its addresses again.
 void Machine::note_contest(Time now) {
-    ++counters_.contests;
+    ++counters_.master_conflicts;
     announce_again(now);
 }
 
@@ -314,7 +315,7 @@ void Machine::listen_first(Time now, Effects& out) {
 
 Role Machine::role() const {
     return {.state = state_,
-            .yields = yields_,
+            .preempt_suspended = preempt_suspended_,
             .last_sent = last_sent_,
             .interval = state_ == State::master ? sent_interval_ : master_interval_,
             .master = master_,
@@ -333,7 +334,7 @@ void Machine::resume(Time now, const IpAddress& source, const Role& role, Effect
     last_ = now;
     running_ = true;
     source_ = source;
-    yields_ = role.yields;
+    preempt_suspended_ = role.preempt_suspended;
     counters_.became_master = role.became_master;
     if (role.state == State::backup || held_) {
         master_interval_ = role.interval;
@@ -407,7 +408,7 @@ void Machine::become_master(Time now, Reason reason, Effects& out) {
     const State from = state_;
     state_ = State::master;
     ready_ = false;
-    yields_ = false;
+    preempt_suspended_ = false;
     master_.reset();
     master_interval_ = config_.interval;
     ++counters_.became_master;

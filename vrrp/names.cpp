@@ -104,46 +104,46 @@ std::string_view to_string(Waiting waiting) {
     return "?";
 }
 
-std::string_view to_string(Trouble trouble) {
-    switch (trouble) {
-        case Trouble::none:
+std::string_view to_string(Problem problem) {
+    switch (problem) {
+        case Problem::none:
             return "none";
-        case Trouble::realtime:
+        case Problem::realtime:
             return "realtime";
-        case Trouble::memory_lock:
+        case Problem::memory_lock:
             return "memory-lock";
-        case Trouble::socket:
+        case Problem::socket:
             return "socket";
-        case Trouble::send:
+        case Problem::send:
             return "send";
-        case Trouble::address_add:
-        case Trouble::duplicate:
+        case Problem::address_add:
+        case Problem::duplicate:
             return "address-add";
-        case Trouble::address_remove:
+        case Problem::address_remove:
             return "address-remove";
-        case Trouble::virtual_mac:
+        case Problem::virtual_mac:
             return "virtual-mac";
-        case Trouble::misconfigured:
+        case Problem::misconfigured:
             return "misconfigured";
-        case Trouble::not_owner:
+        case Problem::not_owner:
             return "not-owner";
-        case Trouble::route_add:
+        case Problem::route_add:
             return "route-add";
-        case Trouble::route_remove:
+        case Problem::route_remove:
             return "route-remove";
-        case Trouble::restored:
+        case Problem::restored:
             return "restored";
-        case Trouble::netlink:
+        case Problem::netlink:
             return "netlink";
-        case Trouble::discarded:
+        case Problem::discarded:
             return "discarded";
-        case Trouble::stray_removed:
+        case Problem::stray_removed:
             return "stray-removed";
-        case Trouble::stray_left:
+        case Problem::stray_left:
             return "stray-left";
-        case Trouble::heartbeat:
+        case Problem::heartbeat:
             return "heartbeat";
-        case Trouble::device:
+        case Problem::device:
             return "device";
     }
     return "?";

@@ -22,7 +22,7 @@ struct TrackStatus {
 struct PeerStatus {  // another router of the same VRID
     IpAddress address;
     std::uint8_t priority = 0;  // from its last advert
-    lvs::Time heard{};
+    lvs::Time last_seen{};
 };
 
 struct RouterStatus {
@@ -34,14 +34,14 @@ struct RouterStatus {
     Reason reason = Reason::started;  // the reason for the last state change
     std::optional<PeerAdvert> other;  // the router heard last before that change
     Waiting waiting = Waiting::none;
-    Priority priority = Priority::of(100);    // effective
-    Duration interval{};                      // the master's, as learned
-    lvs::Time since{};                        // the time of the last state change
-    std::optional<IpAddress> source, master;  // our address; the address of the master we follow
-    std::uint32_t addresses = 0;              // virtual addresses held now
-    std::string missing_device;               // an unusable interface that an address or a route names, or empty
-    bool missing_device_exists = false;       // it is only down or without carrier
-    bool held = false, yields = false;        // by the operator: hold(), failover()
+    Priority priority = Priority::of(100);         // effective
+    Duration interval{};                           // the master's, as learned
+    lvs::Time since{};                             // the time of the last state change
+    std::optional<IpAddress> source, master;       // our address; the address of the master we follow
+    std::uint32_t addresses = 0;                   // virtual addresses held now
+    std::string missing_device;                    // an unusable interface that an address or a route names, or empty
+    bool missing_device_exists = false;            // it is only down or without carrier
+    bool held = false, preempt_suspended = false;  // by the operator: hold(), failover()
     Refused refused = Refused::none;
     std::vector<Failure> failures;
     std::vector<TrackStatus> tracks;

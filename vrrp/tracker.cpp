@@ -38,13 +38,13 @@ Verdict evaluate(std::span<const WeightedHealth> trackers) {
     return verdict;
 }
 
-Verdict with_handicap(Verdict verdict, Priority priority) {
-    return {.adjust = std::min(verdict.adjust, 0) + handicap(priority),
-            .fault = verdict.fault || priority.value() == kOwner || priority.value() <= kHandicapped};
+Verdict with_penalty(Verdict verdict, Priority priority) {
+    return {.adjust = std::min(verdict.adjust, 0) + priority_penalty(priority),
+            .fault = verdict.fault || priority.value() == kOwner || priority.value() <= kMaxPenalizedPriority};
 }
 
 Verdict with_refused(Verdict verdict, Priority priority, Refused refused) {
-    if (refused == Refused::some) return with_handicap(verdict, priority);
+    if (refused == Refused::some) return with_penalty(verdict, priority);
     return {.adjust = verdict.adjust, .fault = verdict.fault || refused == Refused::all};
 }
 

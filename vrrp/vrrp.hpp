@@ -37,8 +37,8 @@
 //   - After a partition, neighbours may have the MAC address of the master that loses. So the loser sends a last advert,
 //     which RFC 9568 6.4.3 does not have, and a master announces its addresses again when it hears another one. With
 //     a virtual MAC there is no last advert: it would draw that address to the loser's port of the switch.
-//   - A master with a handicap cannot serve, so a backup without one replaces it even without preemption, and without
-//     a preempt delay. The backup knows a handicap by a priority that falls to kHandicapped or below. With
+//   - A master with a penalty cannot serve, so a backup without one replaces it even without preemption, and without
+//     a preempt delay. The backup knows a penalty by a priority that falls to kMaxPenalizedPriority or below. With
 //     Config::expects_handicaps every such priority counts, except after Failover.
 //   - Late: if a machine did not run for so long that another router has probably taken over, it listens first. A
 //     master steps down and listens for one interval plus skew. A backup listens for the same time. A driver must
@@ -278,20 +278,20 @@ struct Verdict {
 [[nodiscard]] Verdict evaluate(std::span<const WeightedHealth> trackers);
 // The number to add to the priority of a director that can do only a part of its work. Priorities 1 to 254 become 1 to
 // 8 and keep their order. So a fully working director takes over. If there is none, the higher priority still wins.
-[[nodiscard]] constexpr std::int32_t handicap(Priority priority) {
+[[nodiscard]] constexpr std::int32_t priority_penalty(Priority priority) {
     return 1 + priority.value() / 32 - priority.value();
 }
-inline constexpr std::uint8_t kHandicapped = 8;  // the highest priority with a handicap
-// Adds the handicap to `verdict`. Positive weights do not make up for it. An owner cannot lower its priority, and one of
-// kHandicapped or less would not show the handicap. So these get a fault.
-[[nodiscard]] Verdict with_handicap(Verdict verdict, Priority priority);
+inline constexpr std::uint8_t kMaxPenalizedPriority = 8;  // the highest priority with a penalty
+// Adds the priority penalty to `verdict`. Positive weights do not make up for it. An owner cannot lower its priority, and one of
+// kMaxPenalizedPriority or less would not show the penalty. So these get a fault.
+[[nodiscard]] Verdict with_penalty(Verdict verdict, Priority priority);
 
 // How many virtual addresses of a router, or of a sync group, the kernel refuses.
 enum class Refused : std::uint8_t { none, some, all };
 [[nodiscard]] constexpr Refused combine(Refused a, Refused b) {
     return a == b ? a : Refused::some;
 }
-// A director that can hold no address gets a fault. With some it gets a handicap, and serves them if no other one can.
+// A director that can hold no address gets a fault. With some it gets a penalty, and serves them if no other one can.
 [[nodiscard]] Verdict with_refused(Verdict verdict, Priority priority, Refused refused);
 
 // ---- pacing -----------------------------------------------------------------------------------------------
@@ -333,7 +333,7 @@ struct Config {
     Repeats garp_repeat;                                   // when a new master announces again
     Duration refresh_interval = std::chrono::seconds(60);  // between a master's periodic announcements; 0 = none
     bool grouped = false;            // in a sync group: reports Ready and waits for Promote instead of taking over
-    bool expects_handicaps = false;  // this router can get a handicap, so the other directors can, too
+    bool expects_penalties = false;  // this router can get a priority penalty, so the other directors can, too
     bool virtual_mac = false;
     friend bool operator==(const Config&, const Config&) = default;
 };
@@ -416,7 +416,7 @@ struct Counters {
     std::uint64_t adverts_received = 0;  // accepted ones
     std::uint64_t zero_sent = 0;         // adverts with priority 0
     std::uint64_t zero_received = 0;
-    std::uint64_t contests = 0;          // adverts received as master from a second master that lost the election
+    std::uint64_t master_conflicts = 0;  // adverts received as master from a second master that lost the election
     std::uint64_t interval_changes = 0;  // how often the master's advert interval changed
     std::uint64_t stalls = 0;            // how often the machine ran so late that it had to listen first
     std::array<std::uint64_t, kDiscards> discarded{};
@@ -425,7 +425,7 @@ struct Counters {
 // The state of a Machine that outlives its process.
 struct Role {
     State state = State::initialize;
-    bool yields = false;
+    bool preempt_suspended = false;
     Time last_sent{};     // only for a master
     Duration interval{};  // the interval in the master's last advert
     std::optional<IpAddress> master{};
@@ -467,8 +467,10 @@ public:
         return {running_, state_, ready_, state_ == State::backup && (master_ || held_)};
     }
     [[nodiscard]] bool held() const { return held_; }
-    [[nodiscard]] bool yields() const { return yields_; }  // since Failover, until it is master again
-    void inherit_failover() { yields_ = true; }  // before Start: the machine that this one replaces was yielding
+    // Since Failover, until it is master again.
+    [[nodiscard]] bool preempt_suspended() const { return preempt_suspended_; }
+    // Before Start: the machine that this one replaces was yielding.
+    void inherit_failover() { preempt_suspended_ = true; }
     [[nodiscard]] const Counters& counters() const { return counters_; }
     void count(Discard discard) { ++counters_.discarded[static_cast<std::size_t>(discard)]; }
 
@@ -515,7 +517,7 @@ private:
     std::int32_t adjust_ = 0;  // by trackers
     Priority priority_;        // configured and adjusted
     bool held_ = false;
-    bool yields_ = false;
+    bool preempt_suspended_ = false;
     State state_ = State::initialize;
     bool running_ = false;
     bool ready_ = false;

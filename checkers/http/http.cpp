@@ -31,8 +31,9 @@ constexpr std::array kHttpKeys{
     KeySpec{.key = "method",
             .type = ValueType::choice,
             .choices = kMethods,
-            .doc = "The request method. Default: GET, or POST if `send` is set. With HEAD, the server sends no body.",
-            .example = "\"HEAD\""},
+            .doc = "The request method. With HEAD, the server sends no body.",
+            .example = "\"HEAD\"",
+            .otherwise = "GET, or POST if `send` is set"},
     KeySpec{.key = "path",
             .shown_to = Audience::admins,
             .fallback = "/",
@@ -40,8 +41,9 @@ constexpr std::array kHttpKeys{
             .example = "\"/health?full=1\""},
     KeySpec{.key = "host",
             .shown_to = Audience::everybody,
-            .doc = "The Host header. Default: the address of the server.",
-            .example = "\"www.example.org\""},
+            .doc = "The Host header.",
+            .example = "\"www.example.org\"",
+            .otherwise = "the address of the server"},
     KeySpec{.key = "headers",
             .type = ValueType::strings,
             .doc = "More request headers, each \"Name: value\". User-Agent and Accept replace those of lvsd.",
@@ -67,11 +69,11 @@ constexpr std::array kHttpKeys{
     KeySpec{.key = "role",
             .type = ValueType::choice,
             .choices = kRoles,
-            .doc =
-                "The request asks whether the server has this role. A server that answers 503 is then a standby: it "
-                "gets no connections and raises no alert. Default: \"primary\" for Patroni's paths /primary, /master, "
-                "/leader and /read-write, \"replica\" for /replica, and otherwise none.",
-            .example = "\"primary\""},
+            .doc = "The request asks whether the server has this role. A server that answers 503 is then a standby: it "
+                   "gets no connections and raises no alert.",
+            .example = "\"primary\"",
+            .otherwise = "\"primary\" for Patroni's paths /primary, /master, /leader and /read-write, \"replica\" for "
+                         "/replica, and otherwise none"},
 };
 
 struct HttpPlan final : Plan {

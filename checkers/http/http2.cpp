@@ -72,7 +72,7 @@ struct Http2Exchange::Callbacks {
     }
 
     // nghttp2 also reports ignored header fields here, so this need not be a fatal error.
-    static int on_trouble(nghttp2_session* /*session*/, int code, const char* text, std::size_t size, void* user) {
+    static int on_failure(nghttp2_session* /*session*/, int code, const char* text, std::size_t size, void* user) {
         const std::string_view words(text, size);
         // nghttp2's own text for a server without HTTP/2 is too long for a reason.
         self(user).explain(code == NGHTTP2_ERR_SETTINGS_EXPECTED ? "it does not begin with SETTINGS" : words);
@@ -99,7 +99,7 @@ struct Http2Exchange::Callbacks {
             nghttp2_session_callbacks_set_on_frame_recv_callback(out, on_frame);
             nghttp2_session_callbacks_set_on_stream_close_callback(out, on_close);
             nghttp2_session_callbacks_set_on_invalid_frame_recv_callback(out, on_invalid);
-            nghttp2_session_callbacks_set_error_callback2(out, on_trouble);
+            nghttp2_session_callbacks_set_error_callback2(out, on_failure);
             return std::unique_ptr<nghttp2_session_callbacks, Freer<nghttp2_session_callbacks_del>>(out);
         }();
         return made.get();
@@ -186,11 +186,11 @@ bool Http2Exchange::receive(std::span<const std::uint8_t> bytes) {
     const auto size = nghttp2_session_mem_recv(session_, bytes.data(), bytes.size());
     if (size < 0) {
         explain(nghttp2_strerror(static_cast<int>(size)));
-        return refuse(trouble_);
+        return refuse(failure_);
     }
     collect_output();  // nghttp2 ends a failed session only after it has sent GOAWAY
     if (complete_ || nghttp2_session_want_read(session_) != 0) return true;
-    return refuse(trouble_.empty() ? "the connection ended before the response was complete" : trouble_);
+    return refuse(failure_.empty() ? "the connection ended before the response was complete" : failure_);
 }
 
 bool Http2Exchange::take_field(std::string_view name, std::string_view value) {
@@ -214,7 +214,7 @@ bool Http2Exchange::take_end_of_header() {
 
 // Keeps the first error: later ones are mostly its consequences.
 void Http2Exchange::explain(std::string_view text) {
-    if (trouble_.empty()) trouble_ = as_reason(text);
+    if (failure_.empty()) failure_ = as_reason(text);
 }
 
 std::unique_ptr<HttpExchange> start_http2(const HttpRequest& request, std::string_view authority,

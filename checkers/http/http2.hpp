@@ -52,7 +52,7 @@ private:
     std::string body_;
     std::string grpc_status_;
     std::string grpc_message_;
-    std::string trouble_;  // the first error that nghttp2 or the server reported
+    std::string failure_;  // the first error that nghttp2 or the server reported
 };
 
 }  // namespace lvs::checkers

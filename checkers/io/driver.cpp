@@ -33,7 +33,7 @@ constexpr Duration kAskAgain = std::chrono::milliseconds(100);
 constexpr Duration kPollInterval = std::chrono::milliseconds(50);
 // How often one run can get more time because data arrived during such a delay. Without this limit, a server that sends
 // a byte now and then would never miss its deadline.
-constexpr int kMostGraces = 4;
+constexpr int kMaxGraces = 4;
 // A run that lasts this many times its timeout ends as unchecked.
 constexpr int kMaxExtensions = 30;
 
@@ -112,8 +112,8 @@ struct Driver::Check {
     Time started{};            // the start of the current or last run
     Duration lag{};            // how late it started
     Duration missed_before{};  // Driver::missed_ at that time
-    Time heard{};              // the last poll that had an event for the current run
-    int graces = 0;            // how often the current run got more time; see kMostGraces
+    Time last_event{};         // the last poll that had an event for the current run
+    int graces = 0;            // how often the current run got more time; see kMaxGraces
     Time ended{};              // the end of the last run
     Duration latency{};
     Verdict last{.outcome = Outcome::unchecked, .reason = "not checked yet"};
@@ -372,7 +372,7 @@ Time Driver::deadline_of(Check& check, Time now) const {
     const auto since_poll = missed_in(now - polled_);  // the processor can be taken away in the middle of poll()
     const auto deadline = check.started + check.timeout + missed_ + since_poll - check.missed_before;
     const bool is_missed = deadline <= now;
-    if (!is_missed || !is_behind_ || check.heard != polled_ || check.graces == kMostGraces) return deadline;
+    if (!is_missed || !is_behind_ || check.last_event != polled_ || check.graces == kMaxGraces) return deadline;
     ++check.graces;
     return now + kPollInterval;
 }
@@ -385,7 +385,7 @@ void Driver::on_event(std::uint64_t tag, std::uint32_t events) {
     // An event of a run that ended earlier in the same round is stale.
     auto* check = find(CheckId{static_cast<std::uint32_t>(tag)});
     if (!check || !check->run || check->run_number != tag >> 32U) return;
-    check->heard = polled_;
+    check->last_event = polled_;
     if (auto verdict = check->run->on_event(events)) finish(*check, *std::move(verdict), monotonic_now());
 }
 

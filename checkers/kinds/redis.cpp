@@ -76,16 +76,15 @@ Result<PlanPtr> make_redis(const Params& params) {
 
 std::span<const KeySpec> redis_keys() {
     static const std::vector<KeySpec> keys = [] {
-        std::vector<KeySpec> out{
-            {.key = "user",
-             .shown_to = Audience::everybody,
-             .min = 1,
-             .max = 80,
-             .doc = "The ACL user to log in as. It needs +ping, and +role for `role`. Default: the "
-                    "default user.",
-             .example = "\"lvsd\""},
-            kPasswordKey,
-            kRoleKey};
+        std::vector<KeySpec> out{{.key = "user",
+                                  .shown_to = Audience::everybody,
+                                  .min = 1,
+                                  .max = 80,
+                                  .doc = "The ACL user to log in as. It needs +ping, and +role for `role`.",
+                                  .example = "\"lvsd\"",
+                                  .otherwise = "the default user"},
+                                 kPasswordKey,
+                                 kRoleKey};
         out.insert(out.end(), keys_with_tls().begin(), keys_with_tls().end());
         return out;
     }();

@@ -11,7 +11,7 @@ namespace lvs::checkers {
 namespace {
 
 constexpr std::array kUdpKeys{
-    KeySpec{.key = "send", .doc = "The datagram to send. Default: an empty datagram.", .example = "\"ping\""},
+    KeySpec{.key = "send", .doc = "The datagram to send.", .example = "\"ping\"", .otherwise = "an empty datagram"},
     KeySpec{.key = "expect",
             .shown_to = Audience::admins,
             .doc = "Text that must occur in a response. The check ignores responses without it.",

@@ -178,8 +178,8 @@ private:
         }
         shaken_ = true;
         not_after_ = end_of(SSL_get0_peer_certificate(connection_.get()));
-        if (auto trouble = evaluate_certificate()) return with_days(*std::move(trouble));
-        if (auto trouble = evaluate_protocol()) return with_days(*std::move(trouble));
+        if (auto failure = evaluate_certificate()) return with_days(*std::move(failure));
+        if (auto failure = evaluate_protocol()) return with_days(*std::move(failure));
         trusted_ = true;
         if (!inner_)
             return with_days(Verdict::good(fmt::format("{} handshake done", SSL_get_version(connection_.get()))));

@@ -67,7 +67,7 @@ function draw() {
     document.querySelector("main").className = isOld ? "old" : "";
     if (!shown) return;
     const {overview, opened, events} = shown, now = overview.taken_us + age;  // the browser's clock may differ
-    for (const part of ["directors", "concerns", "totals", "certificates", "history", "members"]) view.update(byId(part), view[part](overview, now));
+    for (const part of ["directors", "alerts", "totals", "certificates", "history", "members"]) view.update(byId(part), view[part](overview, now));
     view.update(byId("services"), view.services(overview, opened, now));
     view.update(byId("pages"), view.pages(overview, chosen.first, PAGE));
     view.update(byId("events"), view.events(events, now));
@@ -80,7 +80,7 @@ function confirm({question, details = "", fields = [], label = "", order}) {
     form.reset();
     for (const [id, text] of Object.entries({question, details, refusal: "", confirm: label})) byId(id).textContent = text;
     for (const each of form.querySelectorAll("fieldset"))
-        each.disabled = !fields.includes(each.id) || (each.id === "where" && !shown.overview.cluster.members.length);
+        each.disabled = !fields.includes(each.id) || (each.id === "where" && !view.membersOf(shown.overview.cluster).length);
     byId("confirm").hidden = !label;
     form.onsubmit = async event => {
         event.preventDefault();
@@ -104,8 +104,11 @@ function remarksOn({stored, directors = [], notes = [], address, token}) {
         ...directors.flatMap(each => (each.notes ?? []).map(note => `${each.name}: ${note}`))].filter(Boolean);
 }
 
-// The last arguments of ApplyWith() and Rollback().
-const rollout = async ({scope = "cluster", within}) => [scope, 1e6 * within, (await cockpit.user()).name];
+// The options of a method, as an a{sv}.
+const TYPES = {force: "b", local: "b", weight: "u", confirm_us: "t", expires_us: "t"};
+const options = values => Object.fromEntries(Object.entries(values).map(([name, v]) => [name, {t: TYPES[name] ?? "s", v}]));
+
+const rollout = async ({scope = "cluster", within}, more = {}) => options({scope, confirm_us: 1e6 * within, user: (await cockpit.user()).name, ...more});
 
 function refusal(error) {
     return /AccessDenied|NotAuthorized/.test(error.name) ? "This needs administrative access, or the group lvsd." : error.message;
@@ -119,7 +122,7 @@ async function planAndApply() {
             details: wordsOf(plan), label: plan.guarded ? "Apply anyway" : "Apply", fields: ["where", "lapse"],
             order: async values => {
                 if (wordsOf(await ask("Plan", "s", "")) !== wordsOf(plan)) throw new Error("The plan has changed. Close this and plan again.");
-                return ask("ApplyWith", "sbsts", "", plan.guarded, ...await rollout(values));
+                return ask("Apply", "sa{sv}", "", await rollout(values, {force: plan.guarded}));
             }});
     } catch (error) {
         confirm({question: "The configuration on disk cannot be applied", details: refusal(error)});
@@ -133,12 +136,12 @@ function choose(change) {
 
 // By action: the fields of the question, and the order.
 const ORDERS = {
-    "rollback": [["where", "lapse"], async (target, values) => ask("Rollback", "usts", Number(target), ...await rollout(values))],
+    "rollback": [["where", "lapse"], async (target, values) => ask("Rollback", "ua{sv}", Number(target), await rollout(values))],
     "keep": [[], () => ask("Confirm", "")],
-    "add-server": [["address", "route"], (target, {address, route}) => ask("AddServer", "sbus", `${target}/${address}`, false, 0, route)],
+    "add-server": [["address", "route"], (target, {address, route}) => ask("AddServer", "sa{sv}", `${target}/${address}`, options({route}))],
     "remove-server": [[], target => ask("RemoveServer", "s", target)],
     "invite": [[], () => ask("ClusterInit", "s", "")],
-    "join": [["address", "token"], (_, {address, token}) => ask("ClusterJoin", "ssb", address, token, false)],
+    "join": [["address", "token"], (_, {address, token}) => ask("ClusterJoin", "ssa{sv}", address, token, {})],
     "remove-member": [[], target => ask("ClusterRemove", "s", target)],
     "rekey": [[], () => ask("ClusterRekey", "")],
 };
@@ -149,11 +152,11 @@ function onButton({action, target}, label) {
     if (action === "page") return choose({first: Number(target)});
     if (action === "failover" || action === "release")
         return confirm({question, label, order: () => ask("OverrideRouter", "ss", target, action),
-            details: shown.overview.cluster.peers.map(peer => peer.summary).join("\n") || "No other director is reachable."});
+            details: view.peersOf(shown.overview.cluster).map(peer => peer.summary).join("\n") || "No other director is reachable."});
     if (action in ORDERS) return confirm({question, label, fields: ORDERS[action][0], order: values => ORDERS[action][1](target, values)});
     confirm({question, label, fields: ["where", ...{drain: ["why"], maintenance: ["why"], weight: ["weight", "why"]}[action] ?? []],
         order: ({weight = 0, seconds = 0, reason = "", scope}) =>
-            ask(scope === "local" ? "OverrideServerLocally" : "OverrideServer", "ssutts", target, action, Number(weight), 0, 1e6 * seconds, reason)});
+            ask("OverrideServer", "ssa{sv}", target, action, options({weight: Number(weight), expires_us: 1e6 * seconds, reason, local: scope === "local"}))});
 }
 
 document.querySelector("main").onclick = ({target}) => { if (target.dataset.action) onButton(target.dataset, target.textContent); };

@@ -42,21 +42,24 @@ const since = (time, now) => time ? span(now - time) : "-";
 const button = (label, action, target, more = {}) => element("button", {"data-action": action, "data-target": target, ...more}, label);
 
 function routerLine(router, instance, now) {
-    const order = instance.held || instance.yields ? button("Release", "release", router.name)
+    const order = instance.held || instance.preempt_suspended ? button("Release", "release", router.name)
         : instance.state === "master" ? button("Fail over", "failover", router.name) : "";
     const addresses = instance.addresses.slice(0, 3).join(" ") + (instance.addresses.length > 3 ? " …" : "");
-    const state = instance.state === "waiting" ? "FAULT" : instance.state;
+    const state = instance.state === "fault" ? "FAULT" : instance.state;
     return line(`${router.name} ${addresses} `, toned(instance.state, state), ` for ${since(instance.since_us, now)} `, order,
         element("br", {}), toned("dim", instance.explanation));
 }
 
+export const peersOf = cluster => cluster.directors.filter(each => each.state !== "unknown");
+export const membersOf = cluster => cluster.directors.map(each => each.member).filter(Boolean);
+
 function peerCard(peer, now) {
     const isFine = peer.ready && peer.same_config && !peer.contested.length;
-    return element("section", {class: now - peer.heard_us > OLD ? "old" : ""},
+    return element("section", {class: now - peer.last_seen_us > OLD ? "old" : ""},
         element("h2", {}, peer.name),
         line(toned(isFine ? "good" : "bad", peer.summary)),
         line(`${peer.servers_up} of ${peer.servers_total} servers are up`),
-        line(toned("dim", `lvsd ${peer.version}, last seen ${since(peer.heard_us, now)} ago`)));
+        line(toned("dim", `lvsd ${peer.version}, last seen ${since(peer.last_seen_us, now)} ago`)));
 }
 
 export function directors({daemon, cluster, routers}, now) {
@@ -64,13 +67,13 @@ export function directors({daemon, cluster, routers}, now) {
         element("h2", {}, `${cluster.name} (this director)`),
         ...routers.flatMap(router => router.instances.map(instance => routerLine(router, instance, now))),
         line(toned("dim", `lvsd ${daemon.version}, up ${since(daemon.started_us, now)}`))),
-    ...cluster.peers.map(peer => peerCard(peer, now))];
+    ...peersOf(cluster).map(peer => peerCard(peer, now))];
 }
 
-export function concerns({daemon}, now) {
-    if (!daemon.concerns.length) return [line(toned("good", "No alerts."))];
-    return daemon.concerns.map(each => line(
-        toned(each.is_urgent ? "bad" : "warning", each.what), each.evidence && `: ${each.evidence}`,
+export function alerts({daemon}, now) {
+    if (!daemon.alerts.length) return [line(toned("good", "No alerts."))];
+    return daemon.alerts.map(each => line(
+        toned(each.urgent ? "bad" : "warning", each.summary), each.detail && `: ${each.detail}`,
         toned("dim", each.since_us ? ` (${since(each.since_us, now)} ago)` : ""), element("code", {}, each.command)));
 }
 
@@ -81,9 +84,9 @@ export function totals({daemon: {totals, ipvs}}, now) {
 
 function curve(rates) {
     if (!rates.length) return "";
-    const most = Math.max(...rates);
-    const points = rates.map((value, index) => `${150 * index / (rates.length - 1)},${21 - 20 * value / most}`);
-    return element("svg", {role: "img", "aria-label": `up to ${most} connections a second`}, element("polyline", {points: points.join(" ")}));
+    const max = Math.max(...rates);
+    const points = rates.map((value, index) => `${150 * index / (rates.length - 1)},${21 - 20 * value / max}`);
+    return element("svg", {role: "img", "aria-label": `up to ${max} connections a second`}, element("polyline", {points: points.join(" ")}));
 }
 
 function trafficCells({active_connections, traffic}, isOld) {
@@ -99,7 +102,7 @@ function responsesText({requests, recent_requests, recent_errors, recent_time_us
 }
 
 function routeRow(route) {
-    const to = {respond: `status ${route.respond}`, redirect: "redirect", folder: "webroot"}[route.action] ?? route.servers.join(" ");
+    const to = {respond: `status ${route.respond}`, redirect: "redirect", webroot: "webroot"}[route.action] ?? route.servers.join(" ");
     return element("tr", {class: "server route"}, cell(`route ${route.name}`), element("td", {colspan: 4}, toned("dim", to)),
         element("td", {colspan: 5}, responsesText(route.responses)));
 }
@@ -127,7 +130,7 @@ export function services({services, daemon}, opened, now) {
         const isOpen = service.name === opened?.name;
         return [element("tr", {},
             cell(button(service.name, "open", service.name, {"aria-expanded": isOpen})),
-            cell(service.address ? `${service.protocol} ${service.address}` : `fwmark ${service.fwmark}`),
+            cell(service.addresses.length ? `${service.protocol} ${service.addresses[0]}` : `fwmark ${service.fwmark}`),
             cell(toned(service.state, service.state)), cell(since(service.since_us, now)),
             cell(`${service.servers_up}/${service.servers_total} up`), ...trafficCells(service, isOld), cell(curve(service.recent_rates))),
         ...(isOpen ? [...opened.servers.map(server => serverRow(service, server, now, isOld)), ...opened.routes.map(routeRow),
@@ -151,16 +154,16 @@ export function certificates({certificates}, now) {
 // The newest first.
 export function history({cluster}, now) {
     return cluster.history.map(each => {
-        const state = !each.lapses_us ? toned("good", each.current ? "current" : "")
-            : each.current ? toned("warning", `lvsd goes back in ${span(each.lapses_us - now)}`) : toned("dim", "not confirmed");
-        const order = !each.current ? button("Roll back", "rollback", each.number) : each.lapses_us ? button("Confirm", "keep", each.number) : "";
+        const state = !each.confirm_deadline_us ? toned("good", each.current ? "current" : "")
+            : each.current ? toned("warning", `lvsd goes back in ${span(each.confirm_deadline_us - now)}`) : toned("dim", "not confirmed");
+        const order = !each.current ? button("Roll back", "rollback", each.number) : each.confirm_deadline_us ? button("Confirm", "keep", each.number) : "";
         return element("tr", {}, cell(each.number), cell(toned("dim", `${since(each.applied_us, now)} ago`)),
             cell([each.user, each.director].filter(Boolean).join(" on ")), cell(each.summary), cell(state), cell(order));
     }).reverse();
 }
 
 export function members({cluster}) {
-    const lines = cluster.members.map(each => line(`${each.name} ${each.address} `,
+    const lines = membersOf(cluster).map(each => line(`${each.name} ${each.address} `,
         each.connected ? toned("good", "connected") : toned("bad", `unreachable: ${each.reason}`), " ", button("Remove", "remove-member", each.address)));
     return [...lines, line(button("Add a director", "invite", cluster.name), button("Join a cluster", "join", cluster.name),
         cluster.replicates ? button("Change the key", "rekey", "all members") : "")];

@@ -117,7 +117,7 @@ groups:
           description: "Run lvsctl checks --server {{ $labels.server }} to see the reason."
 
       - alert: LvsdTwoPrimaries
-        expr: lvsd_concern{kind="two-primaries"} > 0
+        expr: lvsd_alert{kind="two-primaries"} > 0
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -148,7 +148,7 @@ groups:
           description: "After that, checks that verify it fail, and the server gets no more connections."
 
       - alert: LvsdChecksLate
-        expr: lvsd_check_lag_seconds{which="p99"} > 1
+        expr: lvsd_check_lag_seconds{stat="p99"} > 1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -193,7 +193,7 @@ groups:
           description: "It keeps using the old one. The reason: journalctl -u lvsd LVSD_EVENT=reload-refused. Correct the file before you restart lvsd."
 
       - alert: LvsdAddressUnheld
-        expr: lvsd_concern{kind="address-unheld"} == 1
+        expr: lvsd_alert{kind="address-unassigned"} == 1
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -201,7 +201,7 @@ groups:
           description: "No virtual router and no interface has its address. lvsctl status names it. Add it to the addresses of a virtual router."
 
       - alert: LvsdClientsFail
-        expr: lvsd_concern{kind=~"no-answers|no-port"} == 1
+        expr: lvsd_alert{kind=~"no-answers|source-port-exhausted"} == 1
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -209,7 +209,7 @@ groups:
           description: "The responses of a server bypass the director, or full NAT has no source port left. lvsctl status names the server and the remedy."
 
       - alert: LvsdConfigNotLoaded
-        expr: lvsd_concern{kind="config-not-loaded"} == 1
+        expr: lvsd_alert{kind="config-not-loaded"} == 1
         for: 1h
         labels: { severity: warning }
         annotations:
@@ -225,7 +225,7 @@ groups:
           description: "The configuration on disk was changed and has an error. lvsctl status shows it. Correct the file before you restart lvsd."
 
       - alert: LvsdCertificateNeedsReplacing
-        expr: lvsd_concern{kind="own-certificate"} == 1
+        expr: lvsd_alert{kind="own-certificate"} == 1
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -233,7 +233,7 @@ groups:
           description: "lvsctl status names the file and the reason. lvsd reads a new file within seconds."
 
       - alert: LvsdAcmeFailing
-        expr: lvsd_concern{kind="acme"} == 1
+        expr: lvsd_alert{kind="acme"} == 1
         for: 10m
         labels: { severity: warning }
         annotations:

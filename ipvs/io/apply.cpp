@@ -12,7 +12,7 @@ namespace lvs::ipvs {
 namespace {
 
 constexpr std::size_t kLongestStep = 1024 * 1024;  // bytes; a larger service is sent command by command
-constexpr std::size_t kMostBadSteps = 8;           // after so many refused steps, the rest is sent command by command
+constexpr std::size_t kMaxBadSteps = 8;            // after so many refused steps, the rest is sent command by command
 constexpr std::size_t kLargeJob = 256;             // commands; during a larger job lvsd does not listen for changes
 
 // True if sending all servers of the service costs little more than sending only the changed ones.
@@ -154,7 +154,7 @@ private:
     // remaining steps.
     void drop_bad_steps() {
         const auto begin = steps_.begin() + static_cast<std::ptrdiff_t>(next_step_);
-        if (answer_.step && *answer_.step < in_batch_ && ++bad_steps_ <= kMostBadSteps) {
+        if (answer_.step && *answer_.step < in_batch_ && ++bad_steps_ <= kMaxBadSteps) {
             const auto bad = begin + *answer_.step;
             go_singly(*bad);
             steps_.erase(bad);

@@ -70,7 +70,7 @@ Result<std::vector<std::uint32_t>> sample_connections(Table table, const Samplin
         if (records.is_full()) (void)records.take();
         const auto fingerprint = fingerprint_of(row);
         if (sampling.among.empty() || std::ranges::count(sampling.among, fingerprint) != 0) lowest.insert(fingerprint);
-        if (lowest.size() > sampling.most) lowest.erase(std::prev(lowest.end()));
+        if (lowest.size() > sampling.max) lowest.erase(std::prev(lowest.end()));
         return true;
     });
     if (!read) return std::unexpected(read.error());

@@ -144,7 +144,7 @@ Result<std::pair<DestKey, Dest>> parse_dest(const Message& message, Family servi
     if (!address || !port) return fail(std::errc::bad_message, "ipvs: a server in the kernel's answer has no key");
     Dest dest;
     dest.settings = parse_dest_settings(nest, family);
-    dest.no_port = nest.number<std::uint64_t>(LVSD_IPVS_DEST_ATTR_NO_PORT).value_or(0);
+    dest.source_port_exhausted = nest.number<std::uint64_t>(LVSD_IPVS_DEST_ATTR_NO_PORT).value_or(0);
     dest.active_connections = nest.number<std::uint32_t>(IPVS_DEST_ATTR_ACTIVE_CONNS).value_or(0);
     dest.inactive_connections = nest.number<std::uint32_t>(IPVS_DEST_ATTR_INACT_CONNS).value_or(0);
     dest.persistent_connections = nest.number<std::uint32_t>(IPVS_DEST_ATTR_PERSIST_CONNS).value_or(0);

@@ -48,10 +48,10 @@ void encode_get_limits(const Header& header, Bytes& out) {
 std::optional<Limits> parse_limits(const Message& message) {
     const Extension top(message.attributes);
     const auto connections = top.number<std::uint32_t>(LVSD_IPVS_ATTR_CONNECTIONS);
-    const auto most = top.number<std::uint32_t>(LVSD_IPVS_ATTR_CONN_MAX);
-    if (!connections || !most) return std::nullopt;
+    const auto max = top.number<std::uint32_t>(LVSD_IPVS_ATTR_CONN_MAX);
+    if (!connections || !max) return std::nullopt;
     return Limits{.connections = *connections,
-                  .most = *most,
+                  .max = *max,
                   .refused = top.number<std::uint64_t>(LVSD_IPVS_ATTR_REFUSED).value_or(0),
                   .displaced = top.number<std::uint64_t>(LVSD_IPVS_ATTR_DISPLACED).value_or(0),
                   .delayed = top.number<std::uint64_t>(LVSD_IPVS_ATTR_DELAYED).value_or(0)};

@@ -30,7 +30,7 @@ std::vector<std::uint16_t> served_ports(std::string_view listed) {
 
 }  // namespace
 
-std::string helper_trouble(std::string_view listed, const std::vector<std::uint16_t>& ports) {
+std::string helper_failure(std::string_view listed, const std::vector<std::uint16_t>& ports) {
     const auto served = served_ports(listed);
     if (served.empty())
         return "IPVS has no FTP helper, and FTP works without data connections only: load the module ip_vs_ftp of the "
@@ -52,13 +52,13 @@ FtpHelper::FtpHelper(asio::io_context& loop, std::string list)
     : FtpHelper(std::move(list),
                 [&loop](std::function<void()> done) { run_modprobe(loop, "ip_vs_ftp", std::move(done)); }) {}
 
-std::string FtpHelper::read_trouble(const std::vector<std::uint16_t>& ports) const {
-    return helper_trouble(read_file(list_).value_or(""), ports);
+std::string FtpHelper::read_failure(const std::vector<std::uint16_t>& ports) const {
+    return helper_failure(read_file(list_).value_or(""), ports);
 }
 
 void FtpHelper::reconcile(const std::vector<std::uint16_t>& ports, std::function<void(const std::string&)> report) {
     if (is_loading_) return;
-    if (read_trouble(ports).empty()) {
+    if (read_failure(ports).empty()) {
         reported_.clear();
         return;
     }
@@ -66,9 +66,9 @@ void FtpHelper::reconcile(const std::vector<std::uint16_t>& ports, std::function
     load_([this, alive = std::weak_ptr(alive_), ports, report = std::move(report)] {
         if (alive.expired()) return;
         is_loading_ = false;
-        auto trouble = read_trouble(ports);
-        if (!trouble.empty() && trouble != reported_) report(trouble);
-        reported_ = std::move(trouble);
+        auto failure = read_failure(ports);
+        if (!failure.empty() && failure != reported_) report(failure);
+        reported_ = std::move(failure);
     });
 }
 

@@ -21,7 +21,7 @@ namespace lvs::ipvs {
 
 // Returns an error text with advice if the helper does not serve all these ports, else an empty text. `listed` is the
 // content of /proc/net/ip_vs_app.
-[[nodiscard]] std::string helper_trouble(std::string_view listed, const std::vector<std::uint16_t>& ports);
+[[nodiscard]] std::string helper_failure(std::string_view listed, const std::vector<std::uint16_t>& ports);
 
 class FtpHelper {
 public:
@@ -35,7 +35,7 @@ public:
     [[nodiscard]] const std::string& failure() const { return reported_; }  // empty: the last reconcile() worked
 
 private:
-    [[nodiscard]] std::string read_trouble(const std::vector<std::uint16_t>& ports) const;
+    [[nodiscard]] std::string read_failure(const std::vector<std::uint16_t>& ports) const;
 
     std::string list_;
     Load load_;

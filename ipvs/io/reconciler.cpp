@@ -84,7 +84,7 @@ void Reconciler::carry_out(Effect& effect) {
     if (std::holds_alternative<ReadGeneration>(effect)) read_generation();
     if (const auto* applied = std::get_if<Applied>(&effect)) events_(*applied);
     if (const auto* drifted = std::get_if<Drifted>(&effect)) events_(*drifted);
-    if (const auto* troubled = std::get_if<Troubled>(&effect)) events_(*troubled);
+    if (const auto* failed = std::get_if<Failed>(&effect)) events_(*failed);
     if (const auto* recovered = std::get_if<Recovered>(&effect)) events_(*recovered);
     if (const auto* taken = std::get_if<Adopted>(&effect)) events_(*taken);
     if (std::holds_alternative<Stopped>(effect) && stopped_) std::exchange(stopped_, {})();

@@ -72,11 +72,11 @@ void SyncDaemonReconciler::on_read(const Result<SyncDaemons>& actual, bool may_c
                        refusal_.empty() ? "another program changes the synchronisation daemons" : refusal_));
 }
 
-void SyncDaemonReconciler::finish(std::string trouble) {
+void SyncDaemonReconciler::finish(std::string failure) {
     is_busy_ = false;
-    if (trouble != trouble_) {
-        trouble_ = std::move(trouble);
-        report_(trouble_);
+    if (failure != failure_) {
+        failure_ = std::move(failure);
+        report_(failure_);
     }
     if (std::exchange(again_, false)) reconcile(SyncDaemons(desired_));
 }

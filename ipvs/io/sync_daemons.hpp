@@ -41,14 +41,14 @@ public:
 private:
     void read_kernel(bool may_change);
     void on_read(const Result<SyncDaemons>& actual, bool may_change);
-    void finish(std::string trouble);
+    void finish(std::string failure);
 
     Kernel& kernel_;
     std::function<void(const std::string&)> report_;
     std::function<void()> on_change_;
     SyncDaemons desired_, ours_, running_;
     std::string refusal_;  // the error of the last failed step
-    std::string trouble_;  // the last text passed to report_
+    std::string failure_;  // the last text passed to report_
     bool is_busy_ = false, again_ = false, is_stale_ = false;
     std::shared_ptr<SyncDaemonReconciler*> self_;  // handlers in flight hold it weakly
 };

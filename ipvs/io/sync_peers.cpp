@@ -42,7 +42,7 @@ void SyncPeerReconciler::read_kernel(bool may_change) {
 }
 
 void SyncPeerReconciler::on_read(const Result<std::optional<PeersState>>& read, bool may_change) {
-    if (!read || interface_.empty()) return finish(address_, trouble_);  // SyncDaemonReconciler reports kernel errors
+    if (!read || interface_.empty()) return finish(address_, failure_);  // SyncDaemonReconciler reports kernel errors
     if (!*read) {
         set_auth_warning(why_unauthenticated(std::nullopt, others_));
         return finish({}, {});
@@ -71,10 +71,11 @@ void SyncPeerReconciler::on_settled(const PeersState& actual) {
     if (!refusal_.empty())
         return finish({}, fmt::format("UDP port {} on {} cannot be opened for the connections of other directors: {}",
                                       kSyncPort, interface_, refusal_));
-    if (auto way = describe(actual); way != way_ && !way.empty()) callbacks_.on_way(way_ = std::move(way));
+    if (auto transport = describe(actual); transport != transport_ && !transport.empty())
+        callbacks_.on_transport(transport_ = std::move(transport));
     // If the read began before the handler was set, its result may be out of date.
-    if (const auto most = actual.whole(others_.present); most && when_synced_ && !again_)
-        std::exchange(when_synced_, {})(*most);
+    if (const auto max = actual.whole(others_.present); max && when_synced_ && !again_)
+        std::exchange(when_synced_, {})(*max);
     const auto silent = actual.silent(others_.present);
     silent_since_ = silent ? std::optional(silent_since_.value_or(monotonic_now())) : std::nullopt;
     if (!silent || actual.multicast || monotonic_now() - *silent_since_ < kSilenceLimit) return finish(actual.own, {});
@@ -89,7 +90,7 @@ void SyncPeerReconciler::set_auth_warning(std::string auth_warning) {
     callbacks_.on_change();
 }
 
-void SyncPeerReconciler::finish(std::optional<IpAddress> address, std::string trouble) {
+void SyncPeerReconciler::finish(std::optional<IpAddress> address, std::string failure) {
     using std::chrono::milliseconds;
     is_busy_ = false;
     const bool is_ready = !interface_.empty() && (is_ready_ || !again_);
@@ -105,7 +106,7 @@ void SyncPeerReconciler::finish(std::optional<IpAddress> address, std::string tr
         });
     }
     if (std::exchange(again_, false)) read_kernel(true);
-    if (trouble != trouble_) callbacks_.on_trouble(trouble_ = std::move(trouble));
+    if (failure != failure_) callbacks_.on_failure(failure_ = std::move(failure));
     if (has_changed) callbacks_.on_change();
 }
 

@@ -21,9 +21,9 @@ public:
     struct Callbacks {
         std::function<RemoteDirectors()> others;
         std::function<std::optional<IpAddress>(const std::string& interface)> find_address;  // this director's address
-        std::function<void(const std::string&)> on_trouble;  // gets each error once, then "" on recovery
-        std::function<void(const std::string&)> on_way;      // describe() has changed
-        std::function<void()> on_change;                     // is_ready(), address() or auth_warning() has changed
+        std::function<void(const std::string&)> on_failure;    // gets each error once, then "" on recovery
+        std::function<void(const std::string&)> on_transport;  // describe() has changed
+        std::function<void()> on_change;                       // is_ready(), address() or auth_warning() has changed
     };
     SyncPeerReconciler(asio::io_context& loop, Kernel& kernel, Callbacks callbacks)
         : kernel_(kernel),
@@ -52,7 +52,7 @@ private:
     void on_read(const Result<std::optional<PeersState>>& actual, bool may_change);
     void on_settled(const PeersState& actual);
     void set_auth_warning(std::string auth_warning);
-    void finish(std::optional<IpAddress> address, std::string trouble);
+    void finish(std::optional<IpAddress> address, std::string failure);
 
     Kernel& kernel_;
     Callbacks callbacks_;
@@ -62,7 +62,7 @@ private:
     std::optional<IpAddress> found_, address_;
     std::optional<PeerSettings> set_;  // the last settings sent; the kernel does not return the key
     std::function<void(const PeerState&)> when_synced_;
-    std::string refusal_, trouble_, way_, auth_warning_;
+    std::string refusal_, failure_, transport_, auth_warning_;
     std::optional<Time> silent_since_;  // since when a present peer has had no session
     bool is_busy_ = false, again_ = false, is_ready_ = false;
     std::shared_ptr<SyncPeerReconciler*> self_;  // handlers in flight hold it weakly

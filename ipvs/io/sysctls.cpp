@@ -36,7 +36,7 @@ void Sysctls::reconcile(std::string_view name, bool wanted, std::vector<SysctlCh
         kept.error = found.error().code;
     }
     if (kept.error && name != kEarlyDemux) failure_ = describe(kept);
-    const auto before = std::exchange(troubles_[name], kept.error);
+    const auto before = std::exchange(errors_[name], kept.error);
     if (kept.was != kept.is && (!kept.error || kept.error != before)) out.push_back(std::move(kept));
 }
 

@@ -46,8 +46,8 @@ private:
 
     std::string directory_;
     std::string failure_;
-    std::map<std::string_view, std::error_code> troubles_;  // the last errors
-    SysctlValues found_;                                    // the values that the first reconcile() found
+    std::map<std::string_view, std::error_code> errors_;  // the last errors
+    SysctlValues found_;                                  // the values that the first reconcile() found
 };
 
 }  // namespace lvs::ipvs

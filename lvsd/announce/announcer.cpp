@@ -106,8 +106,13 @@ std::optional<Time> Announcer::deadline() const {
     return due == Time::max() ? std::nullopt : std::optional(due);
 }
 
+bool Announcer::announces_anything() const {
+    return std::ranges::any_of(announcements_.levels(),
+                               [](const auto& each) { return each.second != Preference::withdrawn; });
+}
+
 void Announcer::leave(Time now, Duration timeout) {
-    summary() == kNothingAnnounced ? withdrawal_.leave_at_once() : withdrawal_.leave(now, timeout);
+    announces_anything() ? withdrawal_.leave(now, timeout) : withdrawal_.leave_at_once();
 }
 
 void Announcer::on_traffic(Time now, std::uint64_t bytes, std::vector<events::Event>& out) {
@@ -124,7 +129,7 @@ void Announcer::describe(const model::Config& config, state::Cluster& out) const
     out.announces = summary();
 }
 
-std::map<std::string, std::string> Announcer::shown(const engine::Engine& engine, const std::string& trouble) const {
+std::map<std::string, std::string> Announcer::shown(const engine::Engine& engine, const std::string& failure) const {
     std::map<std::string, std::string> out;
     if (!table_) return out;
     for (const auto& offer : offers_of(engine.service_list())) {
@@ -133,7 +138,7 @@ std::map<std::string, std::string> Announcer::shown(const engine::Engine& engine
             const auto found = announcements_.levels().find(address);
             worst = std::min(worst, found == announcements_.levels().end() ? Preference::withdrawn : found->second);
         }
-        out.emplace(offer.service, !trouble.empty()                      ? "not announced: " + trouble
+        out.emplace(offer.service, !failure.empty()                      ? "not announced: " + failure
                                    : worst == Preference::low_preference ? "announced, low preference"
                                                                          : std::string(word_of(worst)));
     }

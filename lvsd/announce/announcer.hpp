@@ -47,9 +47,10 @@ public:
         return table_ ? withdrawal_.membership() : peers::Membership::none;
     }
 
-    // By service: "announced", as the status shows it. `trouble`: why the routes could not be written.
+    // By service: "announced", as the status shows it. `failure`: why the routes could not be written.
     [[nodiscard]] std::map<std::string, std::string> shown(const engine::Engine& engine,
-                                                           const std::string& trouble) const;
+                                                           const std::string& failure) const;
+    [[nodiscard]] bool announces_anything() const;
     [[nodiscard]] std::string summary() const { return summary_of(announcements_.levels()); }
     void describe(const model::Config& config, state::Cluster& out) const;
 

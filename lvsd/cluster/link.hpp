@@ -52,11 +52,12 @@ struct Received {
     ConnectionId connection = 0;
     std::string bytes;
 };
+enum class CloseCause : std::uint8_t { other, wrong_secret, same_name, last = same_name };
 struct Closed {
     ConnectionId connection = 0;
-    std::string why;  // "Connection refused"
+    std::string why;  // for people: "Connection refused"
+    CloseCause cause = CloseCause::other;
 };
-inline constexpr const char* kWrongSecret = "it has another key";  // a `why`
 using LinkEvent = std::variant<Opened, Received, Closed>;
 
 }  // namespace lvs::cluster

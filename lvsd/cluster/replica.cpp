@@ -84,13 +84,17 @@ void Replica::on(Time now, const Received& received) {
 void Replica::on(Time now, const Closed& closed) {
     const auto connection = connections_.extract(closed.connection);
     if (!connection) return;
-    if (joining_ && joining_->connection == closed.connection) joining_->failure = closed.why;
+    if (joining_ && joining_->connection == closed.connection) {
+        joining_->failure = closed.why;
+        joining_->cause = closed.cause;
+    }
     if (connection.mapped().peer != 0) drop(connection.mapped().peer);
     if (closed.connection % 2 == 0 && connection.mapped().peer == 0) return;
     auto& target = targets_[connection.mapped().address];
     target.pause = std::clamp(2 * target.pause, kFirstPause, kLongestPause);
     target.next = now + target.pause;
     target.why = closed.why;
+    target.cause = closed.cause;
 }
 
 void Replica::on_hello(Time now, ConnectionId id, const Hello& hello) {
@@ -99,7 +103,9 @@ void Replica::on_hello(Time now, ConnectionId id, const Hello& hello) {
     owners_[address] = hello.id;
     if (hello.id == id_ || hello.id == 0 || removed_.contains(hello.id)) {
         commands_.emplace_back(Close{id});
-        return on(now, Closed{id, hello.id == id_ && hello.session != session_ ? kSameName : "it is no other member"});
+        if (hello.id == id_ && hello.session != session_)
+            return on(now, Closed{id, "it has the name and the machine ID of this director", CloseCause::same_name});
+        return on(now, Closed{id, "it is no other member"});
     }
     if (const auto former = peers_.find(hello.id); former != peers_.end() && former->second.session != hello.session) {
         // A member that has restarted has the same address. A copy with its name and machine ID has another.
@@ -274,6 +280,7 @@ std::vector<MemberStatus> Replica::members() const {
         const auto target = targets_.find(member.address);
         if (target == targets_.end() || peers_.contains(id)) continue;
         status.why = target->second.why;
+        status.cause = target->second.cause;
         status.is_cut_off =
             target->second.pause >= kLongestPause && (neighbor == neighbors_.end() || neighbor->is_present);
     }

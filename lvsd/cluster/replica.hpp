@@ -34,7 +34,6 @@
 namespace lvs::cluster {
 
 inline constexpr Duration kTokenLife = std::chrono::minutes(15);
-inline constexpr const char* kSameName = "it has the name and the machine ID of this director";  // a MemberStatus::why
 
 // The secret with which the link proves a key or a token. It reveals nothing about them.
 [[nodiscard]] std::string secret_of(std::string_view key);
@@ -70,6 +69,7 @@ struct MemberStatus : Member {
     std::string why{};          // the last connection failed; empty: none has
     bool is_stopped = false;    // as in Neighbor
     bool is_cut_off = false;    // several connections have failed, and lvsd/peers does not know that it is away
+    CloseCause cause = CloseCause::other;
     friend bool operator==(const MemberStatus&, const MemberStatus&) = default;
 };
 
@@ -141,6 +141,7 @@ public:
         Holdings needs;
         bool has_key = false;
         std::string failure{}, refusal{};  // why the connection has ended, and as in Welcome
+        CloseCause cause = CloseCause::other;
     };
     void join(const Endpoint& via, const std::string& token, Holdings needs);
     [[nodiscard]] const std::set<std::string>& addresses() const { return addresses_; }
@@ -174,6 +175,7 @@ private:
         Time next{};
         Duration pause{};
         std::string why{};  // the last dial failed; empty: none has
+        CloseCause cause = CloseCause::other;
     };
 
     // replica.cpp

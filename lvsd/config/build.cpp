@@ -70,9 +70,9 @@ private:
         if (const auto* number = fields.get<std::int64_t>("fwmark")) read_mark(out, *number);
     }
 
-    static std::optional<std::vector<Endpoint>> read_range(const std::string& text, std::size_t most) {
-        if (!text.starts_with("*:")) return parse_endpoint_range(text, most);
-        const auto ports = parse_endpoint_range("0.0.0.0" + text.substr(1), most / 2);
+    static std::optional<std::vector<Endpoint>> read_range(const std::string& text, std::size_t max) {
+        if (!text.starts_with("*:")) return parse_endpoint_range(text, max);
+        const auto ports = parse_endpoint_range("0.0.0.0" + text.substr(1), max / 2);
         if (!ports) return std::nullopt;
         std::vector<Endpoint> out;
         for (const auto& each : *ports)

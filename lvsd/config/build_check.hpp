@@ -139,12 +139,12 @@ private:
 
     void check_times(const Check& check, const Fields& fields) {
         if (fields.is_wrong("interval")) return;
-        const auto at_most = [&](std::string_view key, Duration value, Duration most, std::string_view what) {
-            if (fields.is_wrong(key) || value <= most) return;
+        const auto at_most = [&](std::string_view key, Duration value, Duration max, std::string_view what) {
+            if (fields.is_wrong(key) || value <= max) return;
             const bool given = fields.given(key);
             report_.add(fields.place_of(given ? key : "interval"),
                         fmt::format("`{}` is {}{}, expected at most {}", key, to_string(value),
-                                    given ? "" : " by default", fmt::format(fmt::runtime(what), to_string(most))));
+                                    given ? "" : " by default", fmt::format(fmt::runtime(what), to_string(max))));
         };
         at_most("fast_interval", check.fast_interval, check.interval, "the `interval` of {}");
         at_most("jitter", check.jitter, check.interval / 4, "{}, which is a quarter of the `interval`");

@@ -20,6 +20,7 @@
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/schema.hpp"
 #include "lvsd/model/model.hpp"
+#include "lvsd/model/states.hpp"
 
 namespace lvs::config {
 
@@ -36,6 +37,7 @@ struct Diagnostic {
     std::string message;                   // the error, and the expected value or the remedy
     std::string command{};                 // a shell command that fixes the error; may be empty
     Audience audience = Audience::admins;  // `message` may quote any part of the file
+    model::HostFault host_fault = model::HostFault::none;
     friend auto operator<=>(const Diagnostic&, const Diagnostic&) = default;
 };
 [[nodiscard]] std::string to_string(const Diagnostic& diagnostic);  // "file:line:column: message"

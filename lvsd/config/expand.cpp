@@ -229,7 +229,7 @@ Value expand(std::vector<Value> files, Report& report) {
     return Expander(report).run(std::move(files));
 }
 
-std::optional<std::vector<Endpoint>> parse_endpoint_range(std::string_view text, std::size_t most) {
+std::optional<std::vector<Endpoint>> parse_endpoint_range(std::string_view text, std::size_t max) {
     const auto colon = text.rfind(':');
     if (colon == std::string_view::npos) return std::nullopt;
     auto hosts = text.substr(0, colon);
@@ -250,7 +250,7 @@ std::optional<std::vector<Endpoint>> parse_endpoint_range(std::string_view text,
     for (std::uint32_t i = 0;; ++i) {
         const auto address = plus(*first, i);
         for (auto port = *low; port <= *high; ++port) {
-            if (out.size() == most) return std::nullopt;
+            if (out.size() == max) return std::nullopt;
             out.push_back({address, static_cast<std::uint16_t>(port)});
         }
         if (address == *last) return out;

@@ -183,7 +183,7 @@ std::string roff(std::string_view text) {
 std::string default_of(const KeySpec& key) {
     if (key.required) return "Required.";
     if (!key.otherwise.empty()) return fmt::format("Default: {}.", roff(key.otherwise));
-    if (key.fallback.empty()) return key.doc.contains("Default: ") ? "" : "Default: none.";
+    if (key.fallback.empty()) return "Default: none.";
     const bool bare = key.type == ValueType::boolean || key.type == ValueType::integer;
     const bool list = split_list(key.fallback).size() > 1;
     if (list) return fmt::format("Default: the list {}.", roff(key.fallback));
@@ -198,7 +198,7 @@ std::string sentence(std::string text) {
 
 std::string entry(const KeySpec& key) {
     auto out = fmt::format(".TP\n.B {}\n{}\n.br\n{}\n", roff(key.key), roff(key.doc), roff(sentence(expectation(key))));
-    if (const auto fallback = default_of(key); !fallback.empty()) out += fallback + "\n";
+    out += default_of(key) + "\n";
     if (key.audience() != Audience::everybody) out += "Secret.\n";
     if (!key.former.empty()) out += fmt::format("Former name: {}.\n", roff(key.former));
     if (!key.example.empty()) out += fmt::format(".br\nExample: {} = {}\n", roff(key.key), roff(key.example));

@@ -146,7 +146,7 @@ void report_error(const KeySpec& key, const Value& value, Report& report, std::s
 
 struct Count {
     std::size_t least = 0;
-    std::size_t most = kMaxList;
+    std::size_t max = kMaxList;
 };
 Count count_of(const KeySpec& key) {
     if (!has_range(key)) return {};
@@ -158,7 +158,7 @@ template <class T, class ReadOne>
 std::optional<ParamValue> read_list(const KeySpec& key, Count count, const Value& value, Report& report,
                                     ReadOne read_one) {
     const auto* list = std::get_if<List>(&value.data);
-    if (!list || list->size() < count.least || list->size() > count.most) {
+    if (!list || list->size() < count.least || list->size() > count.max) {
         const auto found = list ? fmt::format("has {} items", list->size()) : "is " + show(value);
         report.add(value.place, fmt::format("`{}` {}, expected {}", key.key, found, expectation(key)));
         return std::nullopt;

@@ -188,11 +188,11 @@ private:
         auto service = draft_.service;
         for (const auto& each : draft_.servers)
             if (each.address_known) service.servers.push_back(each.server);
-        if (const auto obstacle = model::late_obstacle(service); !obstacle.empty())
+        if (const auto blocker = model::late_binding_blocker(service); !blocker.empty())
             report_.add(draft_.fields.place_of("late_binding"),
                         fmt::format("`late_binding = \"on\"` does not work with {}, because lvsd-proxy sees only the "
                                     "first bytes; remove one of them",
-                                    obstacle));
+                                    blocker));
     }
 
     void check_tls() {

@@ -142,6 +142,7 @@ Schema properties(std::span<const KeySpec> keys) {
     for (const auto& key : keys) {
         auto one = type_of(key);
         one["description"] = key.doc;
+        if (!key.otherwise.empty()) one["description"] = fmt::format("{} Default: {}.", key.doc, key.otherwise);
         if (!key.fallback.empty()) one["default"] = fallback(key);
         if (key.audience() != Audience::everybody) one["writeOnly"] = true;
         out[key.key] = std::move(one);

@@ -46,8 +46,8 @@ private:
         if (!runs_.emplace(target, draft.check).second) return;
         auto& load = loads_[{target.address, kind.kind}];
         load.per_second += 1e9 / static_cast<double>(draft.check.interval.count());
-        const auto most = 1e9 / static_cast<double>(kind.min_interval.count());
-        if (load.per_second <= most * 1.001 || std::exchange(load.is_reported, true)) return;
+        const auto max = 1e9 / static_cast<double>(kind.min_interval.count());
+        if (load.per_second <= max * 1.001 || std::exchange(load.is_reported, true)) return;
         report_.warn(draft.place,
                      fmt::format("the checks of {} connect to its {} server more often than once in {}: {}",
                                  to_string(target.address), kind.kind, to_string(kind.min_interval), kind.too_often));

@@ -351,7 +351,7 @@ std::string detour_to(const std::string& guarded, const HttpRoute& open) {
 // Rules apply to the path of the client. So a route that changes the path can lead around those of another route.
 void warn_of_detours(const ServiceDraft& draft, Report& report) {
     const auto& routes = draft.service.routes;
-    const auto guard_of = [](const Rules& rules) {
+    const auto access_of = [](const Rules& rules) {
         return std::tie(rules.allow, rules.deny, rules.rate_limit, rules.needs_client_certificate);
     };
     std::set<std::string> named;
@@ -366,7 +366,7 @@ void warn_of_detours(const ServiceDraft& draft, Report& report) {
             const auto &open = routes[i], &guarded = routes[other];
             const auto path = path_patterns(guarded.match).front().text;
             const auto detour = path.empty() ? "" : detour_to(path, open);
-            if (detour.empty() || named.contains(detour) || guard_of(open.rules) == guard_of(guarded.rules) ||
+            if (detour.empty() || named.contains(detour) || access_of(open.rules) == access_of(guarded.rules) ||
                 open.match.hosts != guarded.match.hosts || guarded.action.strips_prefix ||
                 !guarded.action.rewrite.empty() ||
                 std::ranges::find_first_of(open.servers, guarded.servers) == open.servers.end())

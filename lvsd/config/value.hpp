@@ -322,8 +322,8 @@ void use_present_names(Value& file, Report& report);
 // Merges the files into one value, and puts templates, groups and defaults into the servers and services that use them.
 // The main file comes first.
 [[nodiscard]] Value expand(std::vector<Value> files, Report& report);
-// "192.0.2.10-192.0.2.13:80", "[2001:db8::1]:80-82". Nothing if the text is invalid or has more than `most` endpoints.
-[[nodiscard]] std::optional<std::vector<Endpoint>> parse_endpoint_range(std::string_view text, std::size_t most);
+// "192.0.2.10-192.0.2.13:80", "[2001:db8::1]:80-82". Nothing if the text is invalid or has more than `max` endpoints.
+[[nodiscard]] std::optional<std::vector<Endpoint>> parse_endpoint_range(std::string_view text, std::size_t max);
 inline constexpr std::size_t kMaxAddresses = 4096;  // per service
 // "web-1.example.org:80" or the name alone. Its last part has a letter, so it is no mistyped IPv4 address.
 struct HostName {
@@ -359,9 +359,9 @@ public:
     explicit NamedFiles(const ReadFile& read_file) : read_file_(read_file) {}
     void read(Fields& fields, Report& report);
     using Text = std::shared_ptr<const std::string>;  // shared by the FileText values
-    // Null after it has reported an error about `key`. `most` is in bytes.
+    // Null after it has reported an error about `key`. `max` is in bytes.
     [[nodiscard]] Text read(std::string_view key, const std::string& path, Place place, Report& report,
-                            std::size_t most = kMaxNamedFile);
+                            std::size_t max = kMaxNamedFile);
 
 private:
     [[nodiscard]] Result<Text> load(const std::string& path);

@@ -100,13 +100,13 @@ protected:
             ->check(is_duration())
             ->check(is_not_zero());
     }
-    [[nodiscard]] Result<std::string> roll_out(const Context& context, MethodCall call) const {
+    [[nodiscard]] Result<std::string> roll_out(const Context& context, MethodCall call,
+                                               CallOptions options = {}) const {
         const char* user = std::getenv("SUDO_USER");
-        call.arguments.insert(call.arguments.end(),
-                              {std::string(is_local_     ? "local"
-                                           : is_partial_ ? "partial"
-                                                         : "cluster"),
-                               microseconds(confirm_), state::to_utf8(user != nullptr ? user : "")});
+        options["scope"] = std::string(is_local_ ? "local" : is_partial_ ? "partial" : "cluster");
+        options["confirm_us"] = microseconds(confirm_);
+        options["user"] = state::to_utf8(user != nullptr ? user : "");
+        call.arguments.emplace_back(std::move(options));
         return ask_patiently(context.source, std::move(call), "the plans and the new checks");
     }
     static int report(const Context& context, const Result<std::string>& answer) {
@@ -117,7 +117,6 @@ protected:
         return context.json ? report_json(*answer) : print(applied_text(whole));
     }
     [[nodiscard]] bool is_local() const { return is_local_; }
-    [[nodiscard]] bool needs_confirmation() const { return !confirm_.empty(); }
 
 private:
     bool is_local_ = false, is_partial_ = false;
@@ -138,10 +137,7 @@ public:
             "unless --confirm is given, and the next reload applies the file lvsd was started with.");
     }
     int run(const Context& context) override {
-        auto answer = roll_out(context, {"ApplyWith", {absolute(file_), force_}});
-        // sd-bus has this code for an unknown method. During an upgrade the former lvsd may still run; it has no cluster.
-        if (!answer && answer.error().code.value() == EBADR && !needs_confirmation())
-            answer = ask_patiently(context.source, {"Apply", {absolute(file_), force_}}, "the plan");
+        const auto answer = roll_out(context, {"Apply", {absolute(file_)}}, {{"force", force_}});
         const int status = report(context, answer);
         if (status == kDone && !is_local()) warn_of_other_directors(context);
         return status;
@@ -212,7 +208,7 @@ struct History : Command {
             table.add({{std::to_string(each.number), Style::bold},
                        {local_time(each.applied)},
                        {each.user.empty() ? "-" : each.user},
-                       {each.director + (each.is_local && !overview->cluster.members.empty() ? " (only)" : "")},
+                       {each.director + (each.is_local && !overview->cluster.members().empty() ? " (only)" : "")},
                        revision_cell(each, overview->taken),
                        {each.summary}});
         return print(table.render(view.color, view.width));

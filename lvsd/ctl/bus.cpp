@@ -55,7 +55,7 @@ Result<Connection> Connection::open_system() {
 }
 
 Result<Connection> Connection::open(const Source& source) {
-    return source.way == BusKind::system ? open_system() : open_socket(source.socket);
+    return source.bus == BusKind::system ? open_system() : open_socket(source.socket);
 }
 
 std::expected<MessagePtr, CallFailure> Connection::request(const char* method, const Fill& fill,

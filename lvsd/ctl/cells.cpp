@@ -17,7 +17,7 @@ Style style_of(RouterState value) {
             return Style::plain;
         case RouterState::initialize:
             return Style::warn;
-        case RouterState::waiting:
+        case RouterState::fault:
             return Style::bad;
         case RouterState::stopped:
             return Style::dim;
@@ -73,7 +73,7 @@ Style style_of(CheckState value) {
 }
 
 Cell state_cell(RouterState value) {
-    return {std::string(value == RouterState::waiting ? "FAULT" : to_string(value)), style_of(value)};
+    return {std::string(value == RouterState::fault ? "FAULT" : to_string(value)), style_of(value)};
 }
 
 Cell number_cell(std::uint64_t value) {
@@ -109,10 +109,14 @@ std::string rate_text(std::uint64_t bytes_per_second) {
 }
 
 std::string match_text(const Service& service) {
-    if (service.address && service.address->address.is_unspecified())
-        return fmt::format("{} *:{}", service.protocol, service.address->port);
-    if (service.address) return fmt::format("{} {}", service.protocol, to_string(*service.address));
-    return fmt::format("fwmark {} {}", service.fwmark, to_string(service.family));
+    if (service.addresses.empty()) return fmt::format("fwmark {} {}", service.fwmark, to_string(service.family));
+    const auto& first = service.addresses.front();
+    if (first.address.is_unspecified()) return fmt::format("{} *:{}", service.protocol, first.port);
+    return fmt::format("{} {}", service.protocol, to_string(first));
+}
+
+std::string scheduler_text(const Service& service) {
+    return service.has_routes() ? "routes" : service.scheduler;
 }
 
 std::string weight_text(const Server& server) {
@@ -155,14 +159,14 @@ std::string overrides_text(const Server& server, WallTime now) {
 std::string target_text(const state::HttpRoute& route) {
     if (route.action == "respond") return fmt::format("status {}", route.respond);
     if (route.action == "redirect") return "redirect";
-    if (route.action == "folder") return "webroot";
+    if (route.action == "webroot") return "webroot";
     return fmt::format("{} server{}", route.servers.size(), route.servers.size() == 1 ? "" : "s");
 }
 
 Cell revision_cell(const state::Revision& revision, state::WallTime now) {
-    if (revision.lapses == state::WallTime{}) return {revision.is_current ? "current" : "", Style::good};
+    if (revision.confirm_deadline == state::WallTime{}) return {revision.is_current ? "current" : "", Style::good};
     if (!revision.is_current) return {"not confirmed", Style::dim};
-    return {"confirm within " + short_span(revision.lapses - now), Style::warn};
+    return {"confirm within " + short_span(revision.confirm_deadline - now), Style::warn};
 }
 
 const char* bar_text(std::size_t eighths, bool is_utf8) {
@@ -173,9 +177,9 @@ const char* bar_text(std::size_t eighths, bool is_utf8) {
 
 std::string curve_text(const std::vector<std::uint64_t>& rates, bool is_utf8) {
     std::string out;
-    const auto most = rates.empty() ? 0 : std::ranges::max(rates);
-    for (std::size_t i = 1; i < rates.size() && most != 0; i += 2)  // two steps for each bar
-        out += bar_text((8 * std::max(rates[i - 1], rates[i]) + most - 1) / most, is_utf8);
+    const auto max = rates.empty() ? 0 : std::ranges::max(rates);
+    for (std::size_t i = 1; i < rates.size() && max != 0; i += 2)  // two steps for each bar
+        out += bar_text((8 * std::max(rates[i - 1], rates[i]) + max - 1) / max, is_utf8);
     return out;
 }
 

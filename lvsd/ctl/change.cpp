@@ -31,7 +31,7 @@ void warn_unless_stored(const json::value& answer) {
 // Names the services of these servers that have none left.
 void warn_of_empty_services(const Context& context, const std::string& pattern, const json::array& servers) {
     constexpr std::uint32_t kWorstServices = 20;
-    const auto state = fetch_overview(context.source, {pattern, state::Order::trouble, 0, kWorstServices});
+    const auto state = fetch_overview(context.source, {pattern, state::SortOrder::health, 0, kWorstServices});
     if (!state) return;
     for (const auto& service : state->services) {
         const auto is_its = [&](const json::value& each) { return each.at("service").as_string() == service.name; };
@@ -44,8 +44,8 @@ void warn_of_empty_services(const Context& context, const std::string& pattern, 
 // Sends a command whose first argument names servers.
 int change_servers(const Context& context, const MethodCall& call, const std::string& action) {
     const auto& target = std::get<std::string>(call.arguments.front());
-    const state::Selection services{target.contains('/') ? target.substr(0, target.rfind('/')) : "", state::Order::name,
-                                    0, UINT32_MAX, true};
+    const state::Selection services{target.contains('/') ? target.substr(0, target.rfind('/')) : "",
+                                    state::SortOrder::name, 0, UINT32_MAX, true};
     const auto before = state_for_json(context, services);
     const auto answer = ask(context.source, call);
     if (!answer) return report_error(answer.error());
@@ -80,7 +80,7 @@ int wait_until_drained(const Context& context, const std::string& target, bool i
     const auto cut = timeout == Duration{} ? Time::max() : monotonic_now() + timeout;
     auto all_answered = monotonic_now();
     for (std::string shown;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
-        const auto answer = ask(context.source, {"CountConnections", {target, is_local}});
+        const auto answer = ask(context.source, {"CountConnections", {target, CallOptions{{"local", is_local}}}});
         if (!answer) return report_error(answer.error());
         const auto directors = json::parse(*answer).at("directors").as_array();
         if (const auto names = names_in(directors, "in-use"); !names.empty())
@@ -141,8 +141,12 @@ public:
                                       kUsage);
             weight = static_cast<std::uint32_t>(*number);
         }
-        const MethodCall call{is_local_ ? "OverrideServerLocally" : "OverrideServer",
-                              {target_, action, weight, microseconds(timeout_), microseconds(expires_), reason_}};
+        const CallOptions options{{"weight", weight},
+                                  {"timeout_us", microseconds(timeout_)},
+                                  {"expires_us", microseconds(expires_)},
+                                  {"reason", reason_},
+                                  {"local", is_local_}};
+        const MethodCall call{"OverrideServer", {target_, action, options}};
         const int status = change_servers(context, call, action);
         if (status == kDone && !is_local_) warn_of_other_directors(context);
         if (status != kDone || !waits_) return status;
@@ -168,7 +172,9 @@ public:
             "It gets the checks of its service. All members of the cluster have it, also after reloads and restarts.");
     }
     int run(const Context& context) override {
-        const MethodCall call{"AddServer", {target_, weight_.has_value(), weight_.value_or(0), route_}};
+        CallOptions options{{"route", route_}};
+        if (weight_) options["weight"] = *weight_;
+        const MethodCall call{"AddServer", {target_, options}};
         return change_servers(context, call, "add");
     }
 
@@ -299,7 +305,9 @@ public:
             "Routers are told to prefer other directors. When the traffic has left, or after `leave_timeout`, the "
             "addresses are withdrawn and this command ends. The order survives restarts; lvsctl return ends it.");
     }
-    int run(const Context& context) override { return change_membership(context, {"Leave", {force_}}, "left"); }
+    int run(const Context& context) override {
+        return change_membership(context, {"Leave", {CallOptions{{"force", force_}}}}, "left");
+    }
 
 private:
     bool force_ = false;
@@ -367,11 +375,11 @@ std::string text_of(const json::value& text) {
 void warn_of_other_directors(const Context& context) {
     if (context.json) return;
     const auto state = fetch_overview(context.source, {});
-    if (state && state->cluster.members.empty() && !state->cluster.peers.empty())
+    if (state && state->cluster.members().empty() && !state->cluster.peers().empty())
         fmt::print(
             stderr,
             "lvsctl: only this director has the change. Repeat it on {}, or make a cluster: lvsctl cluster init\n",
-            printable(state->cluster.peers.front().name));
+            printable(state->cluster.peers().front().name));
 }
 
 std::string arrival_text(const json::value& answer) {

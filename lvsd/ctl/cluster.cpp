@@ -14,11 +14,11 @@ namespace {
 
 namespace json = boost::json;
 
-// The report of a member on the cluster link. Null: there is none.
-const state::Peer* peer_of(const state::Cluster& cluster, const state::Member& member) {
-    for (const auto& peer : cluster.peers)
-        if (std::ranges::count(peer.ways, member.address, &state::PeerWay::address) != 0) return &peer;
-    return nullptr;
+// The report of a member on the cluster link. Empty: there is none.
+std::string report_of(const state::Cluster& cluster, const state::Member& member) {
+    for (const auto& each : cluster.directors)
+        if (each.member == member) return each.summary;
+    return {};
 }
 
 // Each success makes a token or a key, or uses a token up. A join or a removal can also fail after its first step.
@@ -26,7 +26,7 @@ Result<std::string> change_cluster(const Context& context, const MethodCall& cal
     const auto before = state_for_json(context);
     auto answer = ask_patiently(context.source, call, waits_for);
     const auto after = answer ? std::nullopt : state_for_json(context);
-    report_changed(answer || (before && after && before->cluster.members.size() != after->cluster.members.size()));
+    report_changed(answer || (before && after && before->cluster.members().size() != after->cluster.members().size()));
     return answer;
 }
 
@@ -37,7 +37,7 @@ struct ListMembers : Command {
         if (!overview) return report_error(overview.error());
         const auto& cluster = overview->cluster;
         if (context.json) {
-            const auto members = json::parse(state::to_json(*overview)).at("cluster").at("members");
+            const auto members = json::parse(state::to_json(cluster.members()));
             return report_json(json::serialize(
                 json::object{{"name", cluster.name}, {"replicates", cluster.replicates}, {"members", members}}));
         }
@@ -49,15 +49,11 @@ struct ListMembers : Command {
         Table table({{"MEMBER"}, {"ADDRESS"}, {"LINK"}, {"REASON"}});
         table.add(
             {{cluster.name, Style::bold}, {"-", Style::dim}, {"this director"}, {role_text(*overview), Style::dim}});
-        for (const auto& member : cluster.members) {
-            const auto* peer = peer_of(cluster, member);
+        for (const auto& member : cluster.members()) {
             table.add({{member.name, Style::bold},
                        {to_string(member.address)},
                        member.is_connected ? Cell{"connected", Style::good} : Cell{"unreachable", Style::bad},
-                       {!member.is_connected ? member.reason
-                        : peer != nullptr    ? peer->summary
-                                             : "",
-                        Style::dim}});
+                       {member.is_connected ? report_of(cluster, member) : member.reason, Style::dim}});
         }
         return print(table.render(view.color, view.width));
     }
@@ -116,7 +112,8 @@ public:
         if (!(std::cin >> token))
             return report_failure(
                 "expected a token on standard input; lvsctl cluster init on the other director prints one", kUsage);
-        const auto answer = change_cluster(context, {"ClusterJoin", {words_[0], token, force_}}, "the other director");
+        const auto answer = change_cluster(context, {"ClusterJoin", {words_[0], token, CallOptions{{"force", force_}}}},
+                                           "the other director");
         if (!answer) return report_error(answer.error());
         if (context.json) return report_json(*answer);
         const auto whole = json::parse(*answer);

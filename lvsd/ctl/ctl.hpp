@@ -27,6 +27,7 @@
 // printable() before it prints them, so they cannot send control sequences to the terminal.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -42,11 +43,12 @@ namespace lvs::ctl {
 enum class BusKind : std::uint8_t { socket, system };
 
 struct Source {
-    BusKind way = BusKind::socket;
+    BusKind bus = BusKind::socket;
     std::string socket;  // path of the private socket
 };
 
-using Argument = std::variant<std::string, bool, std::uint32_t, std::uint64_t>;
+using CallOptions = std::map<std::string, std::variant<std::string, bool, std::uint32_t, std::uint64_t>>;  // a{sv}
+using Argument = std::variant<std::string, bool, std::uint32_t, CallOptions>;
 struct MethodCall {  // a call of a Manager method that returns a string
     const char* method = "";
     std::vector<Argument> arguments = {};

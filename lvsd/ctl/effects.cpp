@@ -52,7 +52,7 @@ bool changes_router(const state::Snapshot& before, std::string_view router, std:
     if (found == before.routers.end()) return true;  // the release of a router that a reload has removed
     return std::ranges::any_of(found->instances, [action](const state::RouterInstance& each) {
         if (action == "hold") return !each.held;
-        if (action == "release") return each.held || each.yields;
+        if (action == "release") return each.held || each.preempt_suspended;
         return each.state == state::RouterState::master && each.effective_priority != kOwnerPriority;
     });
 }

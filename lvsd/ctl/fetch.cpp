@@ -7,25 +7,50 @@
 namespace lvs::ctl {
 namespace {
 
-int append(sd_bus_message* call, const Argument& argument) {
-    if (const auto* text = std::get_if<std::string>(&argument)) return sd_bus_message_append(call, "s", text->c_str());
-    if (const auto* truth = std::get_if<bool>(&argument))
-        return sd_bus_message_append(call, "b", static_cast<int>(*truth));
-    if (const auto* number = std::get_if<std::uint32_t>(&argument)) return sd_bus_message_append(call, "u", *number);
-    return sd_bus_message_append(call, "t", std::get<std::uint64_t>(argument));
+// The D-Bus type of a value, and the value as sd_bus_message_append() takes it.
+std::pair<const char*, const char*> on_bus(const std::string& text) {
+    return {"s", text.c_str()};
 }
+std::pair<const char*, int> on_bus(bool truth) {
+    return {"b", truth};
+}
+std::pair<const char*, std::uint32_t> on_bus(std::uint32_t number) {
+    return {"u", number};
+}
+std::pair<const char*, std::uint64_t> on_bus(std::uint64_t number) {
+    return {"t", number};
+}
+
+struct AppendArgument {
+    int operator()(const auto& value) const {
+        return sd_bus_message_append(call, on_bus(value).first, on_bus(value).second);
+    }
+    int operator()(const CallOptions& options) const {
+        int r = sd_bus_message_open_container(call, 'a', "{sv}");
+        for (const auto& option : options) {
+            const auto append = [&](const auto& value) {
+                return sd_bus_message_append(call, "{sv}", option.first.c_str(), on_bus(value).first,
+                                             on_bus(value).second);
+            };
+            if (r >= 0) r = std::visit(append, option.second);
+        }
+        return r < 0 ? r : sd_bus_message_close_container(call);
+    }
+
+    sd_bus_message* call;
+};
 
 std::expected<std::string, CallFailure> ask_at(const Source& source, const MethodCall& question) {
     const auto connection = Connection::open(source);
     if (!connection) {
         const auto warden =
-            source.way == BusKind::socket ? call_warden(source.socket, std::chrono::seconds(1)) : std::nullopt;
+            source.bus == BusKind::socket ? call_warden(source.socket, std::chrono::seconds(1)) : std::nullopt;
         return std::unexpected(CallFailure{connection.error(), warden ? warden->sentence : ""});
     }
     const auto fill = [&question](sd_bus_message* call) {
         int r = 0;
         for (const auto& argument : question.arguments)
-            if (r = append(call, argument); r < 0) break;
+            if (r = std::visit(AppendArgument{call}, argument); r < 0) break;
         return r;
     };
     const auto reply = connection->request(question.method, fill, question.deadline_us);

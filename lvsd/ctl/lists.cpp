@@ -18,11 +18,6 @@ bool has_state(const Filter& filter, E state) {
     return filter.states.empty() || std::ranges::find(filter.states, to_string(state)) != filter.states.end();
 }
 
-bool has_state(const Filter& filter, RouterState state) {
-    return has_state<RouterState>(filter, state) ||
-           (state == RouterState::waiting && std::ranges::find(filter.states, "fault") != filter.states.end());
-}
-
 bool works(const RouterInstance& instance) {
     return instance.state == RouterState::master || instance.state == RouterState::backup;
 }
@@ -196,7 +191,7 @@ std::string services_table(const Snapshot& snapshot, const Filter& filter, const
                    state_cell(service.state),
                    since_cell(service.since, view.now),
                    {fmt::format("{}/{}", service.servers_up, service.servers_total)},
-                   {service.scheduler},
+                   {scheduler_text(service)},
                    number_cell(service.active_connections),
                    number_cell(service.inactive_connections),
                    number_cell(service.traffic.connection_rate),

@@ -91,7 +91,7 @@ void declare_commands(Frame& frame) {
 
 int run(Frame& frame) {
     auto& source = frame.context.source;
-    source.way = frame.system ? ctl::BusKind::system : ctl::BusKind::socket;
+    source.bus = frame.system ? ctl::BusKind::system : ctl::BusKind::socket;
     if (source.socket.empty()) source.socket = kDefaultSocket;
     frame.context.use_pager = !frame.no_pager;
     return frame.chosen->run(frame.context);

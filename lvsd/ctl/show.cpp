@@ -62,7 +62,7 @@ private:
 
     int show_named(const Context& context) const {
         constexpr std::uint64_t kEvents = 1000;  // counted over all objects
-        const auto overview = fetch_overview(context.source, {name_, state::Order::name, 0, UINT32_MAX, true});
+        const auto overview = fetch_overview(context.source, {name_, state::SortOrder::name, 0, UINT32_MAX, true});
         if (!overview) return report_error(overview.error());
         const auto view = view_of_terminal(kWidth);
         std::set<std::string> names;
@@ -150,7 +150,7 @@ public:
     void declare(CLI::App& app) override {
         declare_pattern(app, "ROUTER,--router", filter_.routers,
                         "show only virtual routers whose name matches, for example 'web-*', with their trackers");
-        declare_state(app, {"initialize", "backup", "master", "fault", "waiting", "stopped"},
+        declare_state(app, {"initialize", "backup", "master", "fault", "stopped"},
                       "show only virtual routers that are neither master nor backup");
     }
     std::string table(const state::Snapshot& snapshot, const View& view) const override {

@@ -24,9 +24,9 @@ std::string ipvs_text(const IpvsStatus& ipvs, bool has_services) {
     return out;
 }
 
-std::string worker_text(const WorkerStatus& worker) {
-    if (worker.configured < 2) return std::string(to_string(worker.state));
-    return fmt::format("{}, {} of {} processes", to_string(worker.state), worker.running, worker.configured);
+std::string checker_text(const Checker& checker) {
+    if (checker.configured < 2) return std::string(to_string(checker.state));
+    return fmt::format("{}, {} of {} processes", to_string(checker.state), checker.running, checker.configured);
 }
 
 std::string with_commas(std::uint64_t number) {
@@ -51,37 +51,37 @@ void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
           Style::bold},
          view.width);
     if (!snapshot.routers.empty() && !cluster.membership.empty()) wrap(out, {member_text(snapshot)}, view.width);
-    for (const auto& peer : cluster.peers) {
+    for (const auto& peer : cluster.peers()) {
         wrap(out, peer_cell(peer, view.now), view.width);
         if (peer.connections) wrap(out, connections_cell(daemon.totals.ipvs_connections(), peer), view.width);
     }
     wrap(out,
          {fmt::format("{}; checks: {}", ipvs_text(daemon.ipvs, daemon.totals.services != 0),
-                      worker_text(daemon.worker))},
+                      checker_text(daemon.checker))},
          view.width);
     if (daemon.ipvs.module == "stock" && daemon.ipvs.services != 0)
         wrap(out, {"lvsd-ipvs-dkms would add: a fast path, retries, failover of all connections", Style::dim},
              view.width);
-    if (!cluster.peers.empty() && !cluster.authenticated)
+    if (!cluster.peers().empty() && !cluster.authenticated)
         wrap(out, {"the cluster link is not authenticated: see lvsctl cluster init", Style::dim}, view.width);
     for (const auto& note : daemon.notes)
         wrap(out, {note, Style::dim}, view.width);
 }
 
-void append_alerts(Lines& out, const std::vector<Alert>& alerts, std::size_t most, const View& view) {
+void append_alerts(Lines& out, const std::vector<Alert>& alerts, std::size_t max, const View& view) {
     out.emplace_back();
     if (alerts.empty()) return wrap(out, {"No alerts.", Style::good}, view.width);
     wrap(out, {"ALERTS", Style::bold}, view.width);
-    for (const auto& alert : std::span(alerts).first(std::min(most, alerts.size()))) {
+    for (const auto& alert : std::span(alerts).first(std::min(max, alerts.size()))) {
         wrap(out, alert_cell(alert, view.now), view.width);
         wrap(out, {alert.command, Style::dim}, view.width, "  -> ", 5);
     }
-    if (alerts.size() > most) wrap(out, {"... and more: lvsctl doctor"}, view.width);
+    if (alerts.size() > max) wrap(out, {"... and more: lvsctl doctor"}, view.width);
 }
 
-void append_absent_overrides(Lines& out, const std::vector<std::string>& servers, std::size_t most, const View& view) {
+void append_absent_overrides(Lines& out, const std::vector<std::string>& servers, std::size_t max, const View& view) {
     if (servers.empty()) return;
-    const auto named = std::span(servers).first(std::min(most, servers.size()));
+    const auto named = std::span(servers).first(std::min(max, servers.size()));
     wrap(out,
          {fmt::format("Overrides wait for servers that are not in the configuration: {}{}. `lvsctl enable` ends them.",
                       fmt::join(named, ", "), named.size() < servers.size() ? " and more" : ""),
@@ -90,10 +90,10 @@ void append_absent_overrides(Lines& out, const std::vector<std::string>& servers
 }
 
 std::string brief_routers(const std::vector<Router>& routers, const View& view) {
-    constexpr std::size_t kMost = 4;
+    constexpr std::size_t kMax = 4;
     if (routers.empty()) return {};
     Table table({{"ROUTER"}, {"FAMILY"}, {"STATE"}, {"SINCE", true}, {"ADDRESSES"}, {"REASON"}});
-    for (const auto& router : std::span(routers).first(std::min(kMost, routers.size())))
+    for (const auto& router : std::span(routers).first(std::min(kMax, routers.size())))
         for (const auto& instance : router.instances)
             table.add({{router.name, Style::bold},
                        {std::string(to_string(instance.family))},
@@ -102,8 +102,8 @@ std::string brief_routers(const std::vector<Router>& routers, const View& view) 
                        {addresses_text(instance.addresses)},
                        {instance.explanation, Style::dim}});
     auto lines = table.lines(view.width);
-    if (routers.size() > kMost)
-        wrap(lines, {fmt::format("... and {} more: lvsctl routers", routers.size() - kMost)}, view.width);
+    if (routers.size() > kMax)
+        wrap(lines, {fmt::format("... and {} more: lvsctl routers", routers.size() - kMax)}, view.width);
     return '\n' + to_text(lines, view.color);
 }
 
@@ -136,7 +136,7 @@ std::string brief_services(const Overview& overview, const View& view) {
 }
 
 std::string fast_path_text(const FastPath& path) {
-    if (!path.obstacle.empty()) return "fast path: not used, " + path.obstacle;
+    if (!path.blocker.empty()) return "fast path: not used, " + path.blocker;
     if (!path.percent) return "fast path: ready, there were no packets yet";
     if (*path.percent == 0)
         return "fast path: ready, but not used lately: connections were too short, marked or translated by the "
@@ -178,7 +178,7 @@ void add_service(Table& table, const Service& service, const View& view) {
                state_cell(service.state),
                since_cell(service.since, view.now),
                {fmt::format("{}/{} up", service.servers_up, service.servers_total)},
-               {service.scheduler},
+               {scheduler_text(service)},
                number_cell(service.active_connections),
                number_cell(service.inactive_connections),
                number_cell(service.traffic.connection_rate),
@@ -244,7 +244,7 @@ std::string overrides_text(const Snapshot& snapshot, const View& view) {
     };
     for (const auto& router : snapshot.routers)
         for (const auto& instance : router.instances)
-            if (instance.held || instance.yields)
+            if (instance.held || instance.preempt_suspended)
                 add("router", fmt::format("{} {}", router.name, to_string(instance.family)),
                     instance.held ? "held" : "handed over", "");
     for (const auto& service : snapshot.services)
@@ -274,7 +274,7 @@ std::string role_text(const Snapshot& snapshot) {
             backups += instance.state == RouterState::backup ? 1 : 0;
         }
     const auto& name = snapshot.cluster.name.empty() ? snapshot.daemon.hostname : snapshot.cluster.name;
-    const bool knows_routers = std::ranges::count(snapshot.daemon.alerts, "starting", &Alert::kind) == 0;
+    const bool knows_routers = std::ranges::count(snapshot.daemon.alerts, AlertKind::starting, &Alert::kind) == 0;
     if (all == 0) return name + (knows_routers && snapshot.routers.empty() ? " has no virtual router" : " is starting");
     if (masters == all || backups == all) return name + (masters == all ? " is master" : " is backup");
     return fmt::format("{} is master of {} of {} virtual routers", name, masters, all);
@@ -282,7 +282,7 @@ std::string role_text(const Snapshot& snapshot) {
 
 Cell peer_cell(const Peer& peer, WallTime now) {
     auto text = peer.summary;
-    if (peer.state == PeerState::gone) text += fmt::format(", silent for {}", short_span(now - peer.heard));
+    if (peer.state == PeerState::gone) text += fmt::format(", silent for {}", short_span(now - peer.last_seen));
     if (peer.state == PeerState::stopped) text += fmt::format(" {} ago", short_span(now - peer.since));
     const bool is_fine = peer.state == PeerState::present && peer.ready && peer.same_config && peer.same_tables &&
                          peer.contested.empty();
@@ -290,8 +290,8 @@ Cell peer_cell(const Peer& peer, WallTime now) {
 }
 
 Cell alert_cell(const Alert& alert, WallTime now) {
-    auto text = alert.what;
-    if (!alert.evidence.empty()) text += ": " + alert.evidence;
+    auto text = alert.summary;
+    if (!alert.detail.empty()) text += ": " + alert.detail;
     if (alert.since != WallTime{}) text += fmt::format(" ({} ago)", short_span(now - alert.since));
     return {text, alert.is_urgent ? Style::bad : Style::warn};
 }
@@ -311,7 +311,7 @@ std::string traffic_text(const Daemon& daemon, WallTime now) {
 }
 
 std::string service_text(const Service& service, WallTime now) {
-    return fmt::format("{} ({}, {}, {}) is {} for {}{}{}", service.name, match_text(service), service.scheduler,
+    return fmt::format("{} ({}, {}, {}) is {} for {}{}{}", service.name, match_text(service), scheduler_text(service),
                        service.forward, to_string(service.state), since_cell(service.since, now).text,
                        service.reason.empty() ? "" : ": ", service.reason);
 }
@@ -374,10 +374,17 @@ std::string render_brief(const Overview& overview, const View& view) {
 std::string render_service(const Service& service, const View& view) {
     Lines head;
     wrap(head, {service_text(service, view.now), style_of(service.state)}, view.width);
-    if (service.unheld)
-        wrap(head, {"no virtual router and no interface has " + to_string(*service.unheld), Style::bad}, view.width);
-    if (!service.late_binding.empty()) wrap(head, {"late binding: " + service.late_binding}, view.width);
-    if (!service.full_nat.empty()) wrap(head, {"full NAT: " + service.full_nat}, view.width);
+    if (service.addresses.size() > 1) {
+        std::string all;
+        for (const auto& address : service.addresses)
+            all += ' ' + to_string(address);
+        wrap(head, {"addresses:" + all}, view.width);
+    }
+    if (service.unassigned_address)
+        wrap(head, {"no virtual router and no interface has " + to_string(*service.unassigned_address), Style::bad},
+             view.width);
+    if (service.late_binding) wrap(head, {"late binding: " + service.late_binding->summary}, view.width);
+    if (service.full_nat) wrap(head, {"full NAT: " + service.full_nat->summary}, view.width);
     if (service.fast_path) wrap(head, {fast_path_text(*service.fast_path)}, view.width);
     if (service.maglev) wrap(head, {fmt::format("Maglev table: checksum {}", *service.maglev)}, view.width);
     return to_text(head, view.color) + '\n' +

@@ -26,8 +26,8 @@ std::vector<std::string> mastered_in(const state::Snapshot& snapshot) {
 }
 
 // Why no other director can take over safely. Empty if one can.
-std::string obstacle_in(const state::Snapshot& snapshot) {
-    const auto& peers = snapshot.cluster.peers;
+std::string blocker_in(const state::Snapshot& snapshot) {
+    const auto peers = snapshot.cluster.peers();
     const auto ready = std::ranges::find_if(peers, &state::Peer::ready);
     if (ready == peers.end()) return peers.front().summary;
     if (snapshot.daemon.totals.ipvs_connections() != 0 && (!ready->connections || snapshot.daemon.ipvs.sync.empty()))
@@ -38,10 +38,12 @@ std::string obstacle_in(const state::Snapshot& snapshot) {
 // Names the services whose connections can break. A refusal would not help, because no switchover can keep them.
 void warn_of_losses(const state::Snapshot& snapshot) {
     for (const auto& service : snapshot.services) {
-        const bool has_limit = service.full_nat.contains("failover"), is_proxied = service.forward == "proxy";
+        const bool has_limit = service.full_nat && !service.full_nat->survives_failover;
+        const bool is_proxied = service.forward == "proxy";
         if (service.active_connections != 0 && (has_limit || is_proxied))
             fmt::print(stderr, "lvsctl: connections of {} can break ({} open): {}\n", printable(service.name),
-                       service.active_connections, is_proxied ? "lvsd-proxy has them" : "full NAT " + service.full_nat);
+                       service.active_connections,
+                       is_proxied ? "lvsd-proxy has them" : "full NAT " + service.full_nat->summary);
     }
 }
 
@@ -74,13 +76,13 @@ public:
             boost::json::object{{"routers", boost::json::array(routers.begin(), routers.end())}}));
         report_changed(false);
         if (routers.empty()) return say(context, "This director is not master.");
-        if (before->cluster.peers.empty()) return refuse("no other director is known", kAlone);
-        if (const auto obstacle = obstacle_in(*before); !obstacle.empty()) return refuse(obstacle, kFailed);
+        if (before->cluster.peers().empty()) return refuse("no other director is known", kAlone);
+        if (const auto blocker = blocker_in(*before); !blocker.empty()) return refuse(blocker, kFailed);
         warn_of_losses(*before);
         for (const auto& router : routers) {
             say(context, fmt::format("Handing over {}...", router));
             // With the first router, lvsd verifies that the connections of all routers have arrived.
-            const std::string action = &router == routers.data() ? "hand-over" : "failover";
+            const std::string action = &router == routers.data() ? "switchover" : "failover";
             const auto answer = ask(context.source, {"OverrideRouter", {router, action}, kTellingUs});
             report_changed(answer || &router != routers.data());
             if (answer) continue;

@@ -62,7 +62,7 @@ Cell event_cell(const events::Event& event) {
 
 std::string last_events_text(const std::vector<WatchedEvent>& events, const std::set<std::string>& names,
                              const View& view) {
-    constexpr std::size_t kMost = 10;
+    constexpr std::size_t kMax = 10;
     std::vector<const events::Event*> found;
     for (const auto& [event, name] : events)
         if (event.subject != events::Subject::check && names.contains(event.object.substr(0, event.object.find(' '))))
@@ -70,7 +70,7 @@ std::string last_events_text(const std::vector<WatchedEvent>& events, const std:
     if (found.empty()) return {};
     Lines out(1);
     wrap(out, {"LAST EVENTS", Style::dim}, view.width);
-    for (const auto* event : std::span(found).last(std::min(kMost, found.size()))) {
+    for (const auto* event : std::span(found).last(std::min(kMax, found.size()))) {
         const auto age = fmt::format("{:>6} ago  ", short_span(view.now - event->time));
         wrap(out, event_cell(*event), view.width, age, age.size());
     }

@@ -6,42 +6,158 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
+#include <variant>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/model/words.hpp"
 
 namespace lvs::dbus {
 
-struct Command {
-    enum class Verb : std::uint8_t { plan, apply, server, router, member, rollback, confirm, added, count, cluster };
-    // partial: also if members cannot be reached
-    enum class Scope : std::uint8_t { cluster, partial, local };
-    Verb verb = Verb::plan;
-    // plan, apply: a file, empty = lvsd's own; server, added, count: SERVICE/SERVER; router: its name; cluster: an address
-    // or the name of a member
-    std::string target;
-    // server: "drain", "weight", ...; router: "failover", "hold", "release"; member: "leave", "join"; added: "add",
-    // "remove"; cluster: "init", "join", "remove", "rekey"
-    std::string action;
-    std::string reason;
-    bool force = false;         // apply: despite the guard of the plan; leave: even alone; join: even if addresses go
-    std::uint32_t weight = 0;   // server, "weight"
-    Duration timeout{};         // server, "drain" and "maintenance": connections left then are cut; 0 = never
-    Duration expires{};         // server: the override ends then; 0 = never
-    bool is_authorized = true;  // plan: false if the caller may not apply; it gets no secret, and runs no check
-    Scope scope = Scope::cluster;  // apply, rollback, server, count
-    Duration confirm_within{};     // apply, rollback: lvsd goes back then, unless it is confirmed; 0 = never
-    std::uint32_t number = 0;      // rollback: of the history; 0 = the configuration before this one
-    std::string user{};            // apply, rollback: for the history
-    bool has_weight = false;       // added: `weight` counts
-    std::string route{};           // added
-    std::string token{};           // cluster, "join"
+using lvs::to_string;
+using model::to_string;
+using model::Word;
+
+// ---- the configuration
+
+// The directors that get it. `partial`: all that can be reached.
+enum class Scope : std::uint8_t { cluster, partial, local };
+inline constexpr std::array kScopes{Word{Scope::cluster, "cluster"}, Word{Scope::partial, "partial"},
+                                    Word{Scope::local, "local"}};
+constexpr auto& words(Scope) {
+    return kScopes;
+}
+
+struct RolloutOptions {
+    Scope scope = Scope::cluster;
+    Duration confirm_within{};  // lvsd goes back then, unless it is confirmed; 0: never
+    std::string user{};         // for the history
 };
 
+struct Plan {
+    std::string path{};         // empty: lvsd's own file
+    bool is_authorized = true;  // false: the caller may not apply, so it gets no secret and runs no check
+};
+struct Apply {
+    std::string path{};  // empty: lvsd's own file
+    bool force = false;  // despite the guard of the plan
+    RolloutOptions rollout{};
+};
+struct Rollback {
+    std::uint32_t number = 0;  // in the history; 0: the configuration before this one
+    RolloutOptions rollout{};
+};
+struct Confirm {};
+
+// ---- servers. A target is "SERVICE/SERVER", or "SERVER" in every service.
+
+enum class ServerAction : std::uint8_t { enable, disable, drain, undrain, maintenance, weight, reset_weight };
+inline constexpr std::array kServerActions{Word{ServerAction::enable, "enable"},
+                                           Word{ServerAction::disable, "disable"},
+                                           Word{ServerAction::drain, "drain"},
+                                           Word{ServerAction::undrain, "undrain"},
+                                           Word{ServerAction::maintenance, "maintenance"},
+                                           Word{ServerAction::weight, "weight"},
+                                           Word{ServerAction::reset_weight, "reset-weight"}};
+constexpr auto& words(ServerAction) {
+    return kServerActions;
+}
+
+struct OverrideServer {
+    std::string target{};
+    ServerAction action = ServerAction::enable;
+    std::uint32_t weight = 0;  // for ServerAction::weight
+    std::string reason{};
+    Duration timeout{};     // drain, maintenance: connections left then are cut; 0: never
+    Duration expires{};     // the override ends then; 0: never
+    bool is_local = false;  // only on this director
+};
+struct AddServer {
+    std::string target{};
+    std::optional<std::uint32_t> weight{};  // absent: as for a server in the file
+    std::string route{};                    // empty: all routes
+};
+struct RemoveServer {
+    std::string target{};
+};
+struct CountConnections {
+    std::string target{};
+    bool is_local = false;
+};
+
+// ---- routers, and this director among active ones
+
+// A switchover is a failover that first verifies that the other directors have the connections.
+enum class RouterAction : std::uint8_t { hold, release, failover, switchover };
+inline constexpr std::array kRouterActions{Word{RouterAction::hold, "hold"}, Word{RouterAction::release, "release"},
+                                           Word{RouterAction::failover, "failover"},
+                                           Word{RouterAction::switchover, "switchover"}};
+constexpr auto& words(RouterAction) {
+    return kRouterActions;
+}
+
+struct OverrideRouter {
+    std::string router{};
+    RouterAction action = RouterAction::hold;
+};
+struct Leave {
+    bool force = false;  // even if no other director announces anything
+};
+struct Join {};
+
+// ---- the cluster
+
+struct ClusterInit {
+    std::string address{};  // empty: lvsd chooses one of its own
+};
+struct ClusterJoin {
+    std::string address{}, token{};
+    bool force = false;  // even if this director loses addresses, history, overrides or keys
+};
+struct ClusterRemove {
+    std::string member{};  // a name or an address
+};
+struct ClusterRekey {};
+
+using Command = std::variant<Plan, Apply, Rollback, Confirm, OverrideServer, AddServer, RemoveServer, CountConnections,
+                             OverrideRouter, Leave, Join, ClusterInit, ClusterJoin, ClusterRemove, ClusterRekey>;
+
+// ---- answers
+
+// The errors of api.md. The last one is a standard error of D-Bus.
+enum class ErrorName : std::uint8_t {
+    invalid_argument,
+    invalid_config,
+    guarded,
+    no_such_server,
+    no_such_router,
+    unreachable,
+    refused,
+    not_authorized,
+    not_ready,
+    limits_exceeded,
+    needs_authentication
+};
+inline constexpr std::array kErrorNames{Word{ErrorName::invalid_argument, "InvalidArgument"},
+                                        Word{ErrorName::invalid_config, "InvalidConfig"},
+                                        Word{ErrorName::guarded, "Guarded"},
+                                        Word{ErrorName::no_such_server, "NoSuchServer"},
+                                        Word{ErrorName::no_such_router, "NoSuchRouter"},
+                                        Word{ErrorName::unreachable, "Unreachable"},
+                                        Word{ErrorName::refused, "Refused"},
+                                        Word{ErrorName::not_authorized, "NotAuthorized"},
+                                        Word{ErrorName::not_ready, "NotReady"},
+                                        Word{ErrorName::limits_exceeded, "LimitsExceeded"},
+                                        Word{ErrorName::needs_authentication, "InteractiveAuthorizationRequired"}};
+constexpr auto& words(ErrorName) {
+    return kErrorNames;
+}
+
 struct Answer {
-    std::string text;        // the result of the method, as JSON
-    std::string error_name;  // "InvalidConfig", or the full name of a standard error of D-Bus; empty: done
-    std::string error_text;
+    std::string text{};                // the result of the method, as JSON
+    std::optional<ErrorName> error{};  // absent: done
+    std::string error_text{};
 };
 
 // The handler calls `reply` once, at once or later, on the loop's thread.

@@ -11,12 +11,12 @@ namespace {
 constexpr Duration kBatchInterval = std::chrono::seconds(5);
 constexpr std::size_t kProbesInBatch = 64;  // so ten thousand addresses cause no ARP flood
 constexpr Duration kRivalProbeInterval = std::chrono::milliseconds(500);
-constexpr int kMostUnanswered = 4;
+constexpr int kMaxUnanswered = 4;
 // A director that takes over announces the address at once. Its claim can arrive before our new role is known here.
 constexpr Duration kRoleDelay = std::chrono::milliseconds(250);
 constexpr Duration kSettled = std::chrono::seconds(3);       // until then the last master may still have the addresses
 constexpr Duration kReportAgain = std::chrono::minutes(10);  // between warnings about one host and address
-constexpr std::size_t kMostRivals = 1024;                    // a host can claim with any number of MAC addresses
+constexpr std::size_t kMaxRivals = 1024;                     // a host can claim with any number of MAC addresses
 
 }  // namespace
 
@@ -59,7 +59,7 @@ bool AddressConflicts::on_claim(Time now, const vrrp::Claim& claim) {
     conflict = {.address = claim.address,
                 .has_replied = claim.is_reply || (conflict.has_replied && conflict.address == claim.address),
                 .next_probe = now + kRivalProbeInterval};
-    if (rivals_.size() < kMostRivals) rivals_.try_emplace({claim.address, claim.mac}, Rival{now});
+    if (rivals_.size() < kMaxRivals) rivals_.try_emplace({claim.address, claim.mac}, Rival{now});
     return true;
 }
 
@@ -114,7 +114,7 @@ bool AddressConflicts::follow(Time now, Conflict& conflict, Effects& out) {
     const auto* ours = held(now, conflict.address);
     if (!ours) return false;
     if (now < conflict.next_probe) return true;
-    if (conflict.unanswered++ < kMostUnanswered) {
+    if (conflict.unanswered++ < kMaxUnanswered) {
         out.probes.push_back({ours->interface, conflict.address});
         conflict.next_probe = now + kRivalProbeInterval;
         return true;

@@ -242,7 +242,7 @@ std::set<std::string> CertificateFiles::unusable() const {
     return out;
 }
 
-std::string CertificateFiles::obstacle(const model::Config& config) const {
+std::string CertificateFiles::error(const model::Config& config) const {
     if (const auto names = services_without(config); !names.empty())
         return "lvsd-proxy has no usable certificate for virtual service " + *names.begin();
     const auto lost = std::ranges::find_if(files_, [](const auto& entry) { return entry.second.is_lost; });

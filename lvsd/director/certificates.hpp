@@ -71,7 +71,7 @@ public:
     [[nodiscard]] std::set<std::string> unusable() const;
     // Why another director may serve TLS better, or empty: a service has no certificate, or a file has been unusable since
     // the first read. A file that appears later does not count, because somebody may be copying it.
-    [[nodiscard]] std::string obstacle(const model::Config& config) const;
+    [[nodiscard]] std::string error(const model::Config& config) const;
     [[nodiscard]] const std::set<std::string>& faults() const {
         return faults_;
     }  // "certificate PATH: ...", at the last read

@@ -33,9 +33,10 @@ std::vector<std::string> holders_of(const model::Config& config, const model::Vi
     return out.empty() && service.announce == model::Announce::never ? all : out;
 }
 
-const peers::HeardChoice* find_choice(const HeardChoices& heard, std::uint64_t service) {
-    const auto found = std::ranges::lower_bound(heard.choices, service, {}, &peers::Choice::service);
-    const bool counts = found != heard.choices.end() && found->service == service && found->rank != peers::Rank::backup;
+const peers::HeardChoice* find_choice(const RemoteChoices& remote, std::uint64_t service) {
+    const auto found = std::ranges::lower_bound(remote.choices, service, {}, &peers::Choice::service);
+    const bool counts =
+        found != remote.choices.end() && found->service == service && found->rank != peers::Rank::backup;
     return counts ? &*found : nullptr;
 }
 
@@ -112,7 +113,7 @@ bool Choices::should_follow(Time now, Service& service, peers::Rank rank, const 
     return now >= *service.tied_since + kSettleTime;
 }
 
-void Choices::update(Time now, engine::Engine& engine, const HeardChoices& heard, bool serves, engine::Changes& out) {
+void Choices::update(Time now, engine::Engine& engine, const RemoteChoices& remote, bool serves, engine::Changes& out) {
     deadline_.reset();
     own_.clear();
     bool has_all = true;
@@ -122,7 +123,7 @@ void Choices::update(Time now, engine::Engine& engine, const HeardChoices& heard
             return engine.is_master(router, Family::ipv4) || engine.is_master(router, Family::ipv6);
         };
         const bool holds = service.routers.empty() ? serves : std::ranges::any_of(service.routers, is_master);
-        const auto* other = find_choice(heard, id);
+        const auto* other = find_choice(remote, id);
         const auto rank = update_rank(now, service, status, holds, other);
         const bool follows = should_follow(now, service, rank, other);
         const auto generation = engine.generation();
@@ -133,8 +134,8 @@ void Choices::update(Time now, engine::Engine& engine, const HeardChoices& heard
         has_all &= other != nullptr;
     }
     if (!begun_) begun_ = now;
-    const auto end = *begun_ + (heard.has_handshake ? kListenInHandshake : kListenForChoices);
-    has_listened_ = serves || has_all || !heard.is_on || now >= end;
+    const auto end = *begun_ + (remote.has_handshake ? kListenInHandshake : kListenForChoices);
+    has_listened_ = serves || has_all || !remote.is_on || now >= end;
     if (!has_listened_) wake_at(now, end);
 }
 

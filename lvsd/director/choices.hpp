@@ -28,7 +28,7 @@ namespace lvs::director {
 
 inline constexpr Duration kSettleTime = std::chrono::seconds(2), kFormerTime = std::chrono::seconds(5);
 
-struct HeardChoices {
+struct RemoteChoices {
     bool is_on = false;                         // the cluster link
     bool has_handshake = false;                 // a director is heard, but not trusted yet
     std::vector<peers::HeardChoice> choices{};  // as peers::Channel::choices()
@@ -38,7 +38,7 @@ class Choices {
 public:
     void configure(const model::Config& config);  // whenever the engine gets one
     // `serves`: the director is in a phase in which it may have clients.
-    void update(Time now, engine::Engine& engine, const HeardChoices& heard, bool serves, engine::Changes& out);
+    void update(Time now, engine::Engine& engine, const RemoteChoices& remote, bool serves, engine::Changes& out);
     [[nodiscard]] std::optional<Time> deadline() const { return deadline_; }
 
     // False while a director that starts must still listen for the master's choices.

@@ -7,6 +7,7 @@
 
 #include "lvsd/base/messages.hpp"
 #include "lvsd/director/director.hpp"
+#include "lvsd/director/status/cluster_status.hpp"
 
 namespace lvs::director {
 
@@ -146,7 +147,7 @@ bool Director::on(Time now, ClusterStored& stored) {
     store.since = now;
     store.retry = stored.error.empty() ? std::nullopt : std::optional(now + kRetry);
     is_due_ = true;
-    return std::exchange(store.trouble, stored.error) != stored.error;
+    return std::exchange(store.failure, stored.error) != stored.error;
 }
 
 // Also true if the state directory refuses it, or does not answer.
@@ -191,13 +192,11 @@ void Director::describe_cluster(Readings& readings) const {
         return state::WallTime(time.time_since_epoch() + Duration(readings.wall_offset_ns));
     };
     auto& cluster = readings.cluster;
-    auto& troubles = readings.troubles;
+    auto& problems = readings.problems;
     cluster.replicates = desired_.cluster.value.link.port != 0;
     for (const auto& member : members_) {
-        cluster.members.push_back({member.name, member.address, member.is_connected, member.why});
-        if (member.is_cut_off && troubles.replication.empty())
-            troubles.replication = fmt::format("{} ({}), TCP port {}: {}", member.name, to_string(member.address),
-                                               files_.cluster.port, member.why);
+        add_member(cluster, member);
+        if (member.is_cut_off) problems.push_back(problem_of(member, files_.cluster.port));
     }
     const auto* head = history_.head(last_step_);
     for (const auto& entry : history_.entries()) {
@@ -206,10 +205,9 @@ void Director::describe_cluster(Readings& readings) const {
                                    revision.summary, revision.is_local, &entry == head,
                                    entry.lapses() ? wall(*entry.lapses()) : state::WallTime{}});
     }
-    troubles.is_clone = replica_.is_clone();
+    if (replica_.is_clone()) problems.push_back({state::Cause::clone});
     const bool has_lost_key = files_.cluster.channel && !files_.key && replica_.key().empty();
-    troubles.behind = has_lost_key ? to_string(files_.key.error()) : behind_.why;
-    if (troubles.unstored.empty()) troubles.unstored = cluster_store_.trouble;
+    add_error(problems, state::Cause::config_behind, has_lost_key ? to_string(files_.key.error()) : behind_.why);
     if (desired_.cluster.value.is_applying) {  // the files follow in a moment
         readings.daemon.config.changed = {};
         readings.daemon.config.changed_error.clear();

@@ -42,38 +42,70 @@ std::string absent_names(const std::vector<cluster::MemberStatus>& members) {
     return out;
 }
 
+constexpr const char* kNoAddedServer = "expected SERVICE/ADDRESS:PORT, such as web/10.0.0.13:80";
+
+std::optional<engine::ServerId> parse_added_server(const std::string& target) {
+    const auto slash = target.rfind('/');
+    const auto address = slash == std::string::npos ? std::nullopt : parse_endpoint(target.substr(slash + 1));
+    if (!address) return std::nullopt;
+    return engine::ServerId{target.substr(0, slash), *address};
+}
+
+bool is_added_as(const model::Config& config, const AddedServer& added, const engine::ServerId& server) {
+    const auto* service = service_of(config, added.target);
+    return added.target.server == server.second &&
+           (service != nullptr ? service->name : added.target.service) == server.first;
+}
+
 }  // namespace
 
-void Director::command_cluster(Time now, const Request& request) {
-    const auto& command = request.command;
-    const auto refusal = [&](std::string text) { add(Reply{request.id, refuse("InvalidArgument", std::move(text))}); };
-    const auto port = files_.cluster.port;
-    if (!files_.cluster.channel) return refusal("`channel` of [cluster] is false, so this director is in no cluster");
-    if (command.action == "init") {
-        const auto listening = cluster::link_addresses(request.addresses, *client_addresses_);
-        const auto own = best_address(engine_.config(), listening);
-        const auto via = with_port(command.target.empty() && own ? to_string(*own) : command.target, port);
-        if (!via) return refusal("expected an address of this director that the new one can reach; give --address");
-        if (cluster::has_address(request.addresses, via->address) && !cluster::has_address(listening, via->address))
-            return refusal(to_string(via->address) +
-                           " is for clients, so the replication link does not listen on it; give another --address");
-        const bool is_new = replica_.key().empty() || replica_.is_clone();
-        const json::object answer{
-            {"address", via->port == model::Cluster().port ? to_string(via->address) : to_string(*via)},
-            {"token", replica_.invite(now)},
-            {"expires_us", cluster::kTokenLife / 1us},
-            {"new_key", is_new}};
-        waiting_.push_back({request.id, now + 10s, AwaitKey{replica_.key(), json::serialize(answer)}});
-    } else if (command.action == "join") {
-        const auto via = with_port(command.target, model::Cluster().port);
-        if (!via)
-            return refusal(
-                fmt::format("{} is no address; copy the line that lvsctl cluster init has printed", command.target));
-        replica_.join(*via, command.token, command.force ? cluster::Holdings() : holdings());
-        waiting_.push_back({request.id, now + 60s, AwaitJoin{}});
-    } else {
-        change_key(now, request);
-    }
+bool Director::require_cluster(RequestId id) {
+    if (!files_.cluster.channel)
+        refuse_call(id, ErrorName::invalid_argument,
+                    "`channel` of [cluster] is false, so this director is in no cluster");
+    return files_.cluster.channel;
+}
+
+bool Director::require_key(RequestId id) {
+    if (!require_cluster(id)) return false;
+    if (!replica_.key().empty() && !replica_.is_clone()) return true;
+    refuse_call(id, ErrorName::invalid_argument,
+                replica_.key().empty() ? "this director has no key; see lvsctl cluster init"
+                                       : "this director is a clone, and no member; see lvsctl status");
+    return false;
+}
+
+void Director::run(Time now, const Call& call, const dbus::ClusterInit& command) {
+    if (!require_cluster(call.id)) return;
+    const auto listening = cluster::link_addresses(call.addresses, *client_addresses_);
+    const auto own = best_address(engine_.config(), listening);
+    const auto via = with_port(command.address.empty() && own ? to_string(*own) : command.address, files_.cluster.port);
+    if (!via)
+        return refuse_call(call.id, ErrorName::invalid_argument,
+                           "expected an address of this director that the new one can reach; give --address");
+    if (cluster::has_address(call.addresses, via->address) && !cluster::has_address(listening, via->address))
+        return refuse_call(
+            call.id, ErrorName::invalid_argument,
+            to_string(via->address) +
+                " is for clients, so the replication link does not listen on it; give another --address");
+    const bool is_new = replica_.key().empty() || replica_.is_clone();
+    const json::object answer{
+        {"address", via->port == model::Cluster().port ? to_string(via->address) : to_string(*via)},
+        {"token", replica_.invite(now)},
+        {"expires_us", cluster::kTokenLife / 1us},
+        {"new_key", is_new}};
+    waiting_.push_back({call.id, now + 10s, AwaitKey{replica_.key(), json::serialize(answer)}});
+}
+
+void Director::run(Time now, const Call& call, const dbus::ClusterJoin& command) {
+    if (!require_cluster(call.id)) return;
+    const auto via = with_port(command.address, model::Cluster().port);
+    if (!via)
+        return refuse_call(
+            call.id, ErrorName::invalid_argument,
+            fmt::format("{} is no address; copy the line that lvsctl cluster init has printed", command.address));
+    replica_.join(*via, command.token, command.force ? cluster::Holdings() : holdings());
+    waiting_.push_back({call.id, now + 60s, AwaitJoin{}});
 }
 
 // The only configuration of a new director is no history, and the join makes a copy of its files.
@@ -91,99 +123,107 @@ cluster::Holdings Director::holdings() const {
 }
 
 // A removed director still has the key, so it gets none of the next.
-void Director::change_key(Time now, const Request& request) {
-    const auto& command = request.command;
-    const auto refusal = [&](std::string name, std::string text) {
-        add(Reply{request.id, refuse(std::move(name), std::move(text))});
+void Director::run(Time now, const Call& call, const dbus::ClusterRemove& command) {
+    if (!require_key(call.id)) return;
+    const auto members = replica_.members();
+    const auto is_named = [&command](const cluster::Member& each) {
+        return each.name == command.member || IpAddress::parse(command.member) == each.address;
     };
-    if (replica_.key().empty()) return refusal("InvalidArgument", "this director has no key; see lvsctl cluster init");
-    if (replica_.is_clone())
-        return refusal("InvalidArgument", "this director is a clone, and no member; see lvsctl status");
-    auto members = replica_.members();
-    std::string done;
-    if (command.action == "remove") {
-        const auto is_named = [&command](const cluster::Member& each) {
-            return each.name == command.target || IpAddress::parse(command.target) == each.address;
-        };
-        if (const auto count = std::ranges::count_if(members, is_named); count != 1)
-            return refusal("InvalidArgument",
+    if (const auto count = std::ranges::count_if(members, is_named); count != 1)
+        return refuse_call(call.id, ErrorName::invalid_argument,
                            count != 0
-                               ? fmt::format("several members are called {}; give the address", command.target)
-                               : fmt::format("no other member is called {}; see lvsctl cluster", command.target));
-        const auto found = std::ranges::find_if(members, is_named);
-        emit(now, events::daemon_event(ev::cluster, Level::notice, found->name + " is removed"));
-        replica_.remove(now, found->id);
-        done = found->name + " is removed, but ";
-    } else if (const auto absent = absent_names(members); !absent.empty()) {
-        return refusal("Unreachable", absent + " cannot be reached, and would be locked out; nothing was changed");
-    }
-    const json::object answer{{"action", command.action}};
-    waiting_.push_back({request.id, now + 10s, AwaitKey{replica_.change_key(now), json::serialize(answer), done}});
+                               ? fmt::format("several members are called {}; give the address", command.member)
+                               : fmt::format("no other member is called {}; see lvsctl cluster", command.member));
+    const auto found = std::ranges::find_if(members, is_named);
+    emit(now, events::daemon_event(ev::cluster, Level::notice, found->name + " is removed"));
+    replica_.remove(now, found->id);
+    const json::object answer{{"action", "remove"}};
+    waiting_.push_back(
+        {call.id, now + 10s,
+         AwaitKey{replica_.change_key(now), json::serialize(answer), found->name + " is removed, but "}});
 }
 
-void Director::command_confirm(Time now, const Request& request) {
+void Director::run(Time now, const Call& call, const dbus::ClusterRekey&) {
+    if (!require_key(call.id)) return;
+    if (const auto absent = absent_names(replica_.members()); !absent.empty())
+        return refuse_call(call.id, ErrorName::unreachable,
+                           absent + " cannot be reached, and would be locked out; nothing was changed");
+    const json::object answer{{"action", "rekey"}};
+    waiting_.push_back({call.id, now + 10s, AwaitKey{replica_.change_key(now), json::serialize(answer)}});
+}
+
+void Director::run(Time now, const Call& call, const dbus::Confirm&) {
     if (!history_.confirm(now, replica_.shared()))
-        return add(Reply{request.id,
-                         refuse("InvalidArgument", "no configuration waits for a confirmation; see lvsctl history")});
+        return add(Reply{call.id, refuse(ErrorName::invalid_argument,
+                                         "no configuration waits for a confirmation; see lvsctl history")});
     const auto number = history_.head(now)->revision.number;
     emit(now, events::daemon_event(ev::reload, Level::notice, fmt::format("configuration {} is confirmed", number)));
     update_history(now);
-    waiting_.push_back({request.id, now + 3s,
+    waiting_.push_back({call.id, now + 3s,
                         AwaitArrival{cluster::Topic::shared, replica_.shared().version(),
                                      json::serialize(json::object{{"revision", number}})}});
 }
 
 // ---- servers ----------------------------------------------------------------------------------------------
 
-void Director::command_added_server(Time now, const Request& request) {
-    const auto& command = request.command;
-    const auto refusal = [&](std::string name, std::string text) {
-        add(Reply{request.id, refuse(std::move(name), std::move(text))});
-    };
-    const auto slash = command.target.rfind('/');
-    const auto address = slash == std::string::npos ? std::nullopt : parse_endpoint(command.target.substr(slash + 1));
-    if (!address) return refusal("InvalidArgument", "expected SERVICE/ADDRESS:PORT, such as web/10.0.0.13:80");
-    const engine::ServerId server{command.target.substr(0, slash), *address};
+void Director::run(Time now, const Call& call, const dbus::AddServer& command) {
+    const auto parsed = parse_added_server(command.target);
+    if (!parsed) return refuse_call(call.id, ErrorName::invalid_argument, kNoAddedServer);
+    const auto& server = *parsed;
     const auto is_it = [&](const cluster::Item<AddedServer>& item) {
-        const auto* service = service_of(engine_.config(), item.value.target);
-        return item.value.target.server == *address &&
-               (service != nullptr ? service->name : item.value.target.service) == server.first;
+        return is_added_as(engine_.config(), item.value, server);
     };
     const bool is_in_file = engine_.has_server(server) && !additions_.servers.contains(server);
-    const bool was_added = std::ranges::any_of(added_, is_it), adds = command.action == "add";
     const auto is_replaced = [&](const cluster::Item<AddedServer>& item) {
         return is_it(item) && (command.route.empty() || item.value.route == command.route);
     };
-    if (is_in_file && (adds ? command.route.empty() : !was_added))
-        return refusal("InvalidArgument", command.target + " is in the configuration file; change it there");
-    if (!adds && !was_added) return refusal("NoSuchServer", "there is no server " + command.target);
-    if (adds) {
-        const auto& services = written().services;
-        const auto found = std::ranges::find(services, server.first, &model::VirtualService::name);
-        if (found == services.end()) return refusal("NoSuchServer", "there is no service " + server.first);
-        model::Config trial;
-        trial.services = {*found};
-        auto others = added_;
-        std::erase_if(others, [&](const auto& item) { return !is_it(item) || is_replaced(item); });
-        (void)add_servers(trial, std::move(others));
-        const auto weight = command.has_weight ? Weight::make(command.weight) : std::nullopt;
-        if (command.has_weight && !weight) return refusal("InvalidArgument", "a weight is from 0 to 65535");
-        if (const auto fits =
-                config::add_server(trial.services.front(), *address, weight, command.route, checkers::kinds());
-            !fits)
-            return refusal("InvalidArgument", fits.error().context);
-    }
+    if (is_in_file && command.route.empty())
+        return refuse_call(call.id, ErrorName::invalid_argument,
+                           command.target + " is in the configuration file; change it there");
+    const auto& services = written().services;
+    const auto found = std::ranges::find(services, server.first, &model::VirtualService::name);
+    if (found == services.end())
+        return refuse_call(call.id, ErrorName::no_such_server, "there is no service " + server.first);
+    model::Config trial;
+    trial.services = {*found};
+    auto others = added_;
+    std::erase_if(others, [&](const auto& item) { return !is_it(item) || is_replaced(item); });
+    (void)add_servers(trial, std::move(others));
+    const auto weight = command.weight ? Weight::make(*command.weight) : std::nullopt;
+    if (command.weight && !weight)
+        return refuse_call(call.id, ErrorName::invalid_argument, "a weight is from 0 to 65535");
+    const auto fits =
+        config::add_server(trial.services.front(), server.second, weight, command.route, checkers::kinds());
+    if (!fits) return refuse_call(call.id, ErrorName::invalid_argument, fits.error().context);
     replica_.overrides().erase_if<AddedServer>(is_replaced);
-    if (adds)
-        replica_.overrides().add(
-            now, AddedServer{ref_of(engine_, server), command.has_weight ? std::optional(command.weight) : std::nullopt,
-                             command.route});
-    emit(now, override_event(server, command.action, ""));
+    replica_.overrides().add(now, AddedServer{ref_of(engine_, server), command.weight, command.route});
+    emit(now, override_event(server, "add", ""));
     update_added_servers();
     if (has_new_addresses_) configure_engine(now, written());
-    for (const auto* action : {"enable", "reset-weight"})  // the next server with this address is another one
-        if (!adds && !is_in_file) orders_.give(now, {dbus::Command::Verb::server, "", action, ""}, {server});
-    reply_when_arrived(now, request, {server});
+    reply_when_arrived(now, call.id, {server});
+}
+
+void Director::run(Time now, const Call& call, const dbus::RemoveServer& command) {
+    const auto parsed = parse_added_server(command.target);
+    if (!parsed) return refuse_call(call.id, ErrorName::invalid_argument, kNoAddedServer);
+    const auto& server = *parsed;
+    const auto is_it = [&](const cluster::Item<AddedServer>& item) {
+        return is_added_as(engine_.config(), item.value, server);
+    };
+    const bool is_in_file = engine_.has_server(server) && !additions_.servers.contains(server);
+    const bool was_added = std::ranges::any_of(added_, is_it);
+    if (is_in_file && !was_added)
+        return refuse_call(call.id, ErrorName::invalid_argument,
+                           command.target + " is in the configuration file; change it there");
+    if (!was_added) return refuse_call(call.id, ErrorName::no_such_server, "there is no server " + command.target);
+    replica_.overrides().erase_if<AddedServer>(is_it);
+    emit(now, override_event(server, "remove", ""));
+    update_added_servers();
+    if (has_new_addresses_) configure_engine(now, written());
+    // The next server with this address is another one.
+    for (const auto action : {dbus::ServerAction::enable, dbus::ServerAction::reset_weight})
+        if (!is_in_file) orders_.give(now, {.action = action}, {server});
+    reply_when_arrived(now, call.id, {server});
 }
 
 cluster::Counted Director::count_connections(const cluster::CountConnections& question) const {
@@ -202,13 +242,12 @@ cluster::Counted Director::count_connections(const cluster::CountConnections& qu
     return out;
 }
 
-void Director::command_count(Time now, const Request& request) {
-    const cluster::CountConnections question{static_cast<std::uint64_t>(request.id), request.command.target};
-    AwaitCounts counts{{{replica_.id(), count_connections(question)}},
-                       request.command.scope == dbus::Command::Scope::local};
+void Director::run(Time now, const Call& call, const dbus::CountConnections& command) {
+    const cluster::CountConnections question{static_cast<std::uint64_t>(call.id), command.target};
+    AwaitCounts counts{{{replica_.id(), count_connections(question)}}, command.is_local};
     for (const auto member : counts.is_local ? std::vector<cluster::DirectorId>() : replica_.connected())
         replica_.send(member, question);
-    waiting_.push_back({request.id, now + 3s, std::move(counts)});
+    waiting_.push_back({call.id, now + 3s, std::move(counts)});
 }
 
 void Director::on_count_letter(Time now, const cluster::Letter& letter) {
@@ -225,12 +264,12 @@ void Director::on_count_letter(Time now, const cluster::Letter& letter) {
 
 // ---- replies that wait ------------------------------------------------------------------------------------
 
-void Director::reply_when_arrived(Time now, const Request& request, const std::vector<engine::ServerId>& servers) {
-    if (request.command.scope == dbus::Command::Scope::local || replica_.members().empty())
-        return reply_when_stored(now, request.id, override_answer(servers, true), override_answer(servers, false));
+void Director::reply_when_arrived(Time now, RequestId id, const std::vector<engine::ServerId>& servers, bool is_local) {
+    if (is_local || replica_.members().empty())
+        return reply_when_stored(now, id, override_answer(servers, true), override_answer(servers, false));
     ++sources_.commands;
     waiting_.push_back(
-        {request.id, now + kStoreTimeout,
+        {id, now + kStoreTimeout,
          AwaitArrival{cluster::Topic::overrides, replica_.overrides().version(), override_answer(servers, true).text}});
 }
 
@@ -254,7 +293,7 @@ std::optional<dbus::Answer> Director::answer_to(Time, const AwaitArrival& what, 
             {{"name", member.name}, {"arrived", replica_.has_seen(member.id, what.topic, what.version)}});
     out["stored"] = has_stored(replica_.id());
     out["directors"] = std::move(directors);
-    return dbus::Answer{json::serialize(out), "", ""};
+    return dbus::Answer{json::serialize(out)};
 }
 
 std::optional<dbus::Answer> Director::answer_to(Time, const AwaitCounts& what, bool is_late) const {
@@ -273,36 +312,37 @@ std::optional<dbus::Answer> Director::answer_to(Time, const AwaitCounts& what, b
                                                   : "drained";
         directors.push_back({{"name", member.name}, {"state", state}, {"connections", counted.connections}});
     }
-    return dbus::Answer{json::serialize(json::object{{"directors", std::move(directors)}}), "", ""};
+    return dbus::Answer{json::serialize(json::object{{"directors", std::move(directors)}})};
 }
 
 std::optional<dbus::Answer> Director::answer_to(Time, const AwaitKey& what, bool is_late) const {
     const auto absent = absent_names(replica_.members());
     if (replica_.key() == what.key && replica_.is_key_written() && (replica_.is_shared_everywhere() || is_late))
-        return dbus::Answer{what.answer, "", ""};
-    if (replica_.key() == what.key && !behind_.why.empty()) return refuse("Refused", what.done + behind_.why);
+        return dbus::Answer{what.answer};
+    if (replica_.key() == what.key && !behind_.why.empty()) return refuse(ErrorName::refused, what.done + behind_.why);
     if (replica_.key() != what.key && !absent.empty())
-        return refuse("Unreachable",
+        return refuse(ErrorName::unreachable,
                       what.done + "the key changes only when " + absent + " is back, or is removed, too");
     if (!is_late) return std::nullopt;
-    return refuse("Refused",
+    return refuse(ErrorName::refused,
                   what.done + "the key has not changed: a member cannot store it, or another change came between");
 }
 
 std::optional<dbus::Answer> Director::answer_to(Time now, const AwaitJoin&, bool is_late) const {
-    const auto& [via, connection, needs, has_key, failure, refusal] = *replica_.joining();
-    if (!refusal.empty()) return refuse("Guarded", refusal);
-    if (failure == cluster::kWrongSecret)
-        return refuse("Refused",
+    const auto& [via, connection, needs, has_key, failure, refusal, cause] = *replica_.joining();
+    if (!refusal.empty()) return refuse(ErrorName::guarded, refusal);
+    if (cause == cluster::CloseCause::wrong_secret)
+        return refuse(ErrorName::refused,
                       to_string(via) +
                           " does not take this token. A token works once, expires, and ends with a rekey; run lvsctl "
                           "cluster init there for a new one");
     if (!failure.empty())
-        return refuse("Unreachable",
+        return refuse(ErrorName::unreachable,
                       fmt::format("{}: {}; lvsd must run there with the key that lvsctl cluster init makes, "
                                   "and its firewall must accept this TCP port",
                                   to_string(via), failure));
-    if (has_key && !behind_.why.empty()) return refuse("Refused", "this director has the key, but " + behind_.why);
+    if (has_key && !behind_.why.empty())
+        return refuse(ErrorName::refused, "this director has the key, but " + behind_.why);
     if (has_key && history_.head(now) != nullptr && runs_head(now) && history_.is_written(now) &&
         is_history_stored(now)) {
         json::array members;
@@ -311,10 +351,10 @@ std::optional<dbus::Answer> Director::answer_to(Time now, const AwaitJoin&, bool
         const json::object out{{"members", std::move(members)},
                                {"revision", history_.head(now)->revision.number},
                                {"notes", json::array(replaced_.begin(), replaced_.end())}};
-        return dbus::Answer{json::serialize(out), "", ""};
+        return dbus::Answer{json::serialize(out)};
     }
     if (!is_late) return std::nullopt;
-    return refuse("Unreachable",
+    return refuse(ErrorName::unreachable,
                   has_key ? "this director has the key, but the configuration has not arrived; see lvsctl cluster"
                           : to_string(via) + " does not answer");
 }

@@ -13,6 +13,11 @@
 namespace lvs::director {
 namespace {
 
+// These commands wait in the queue of reloads. Any other one needs a Director::run().
+template <class C>
+constexpr bool kIsReload =
+    std::same_as<C, dbus::Plan> || std::same_as<C, dbus::Apply> || std::same_as<C, dbus::Rollback>;
+
 std::set<std::string> group_of(const model::Config& config, const std::string& router) {
     std::set<std::string> out{router};
     for (const auto& group : config.sync_groups)
@@ -23,107 +28,106 @@ std::set<std::string> group_of(const model::Config& config, const std::string& r
 }  // namespace
 
 void Director::run_commands(Time now, const Observed& observed) {
-    using enum dbus::Command::Verb;
-    for (const auto& [id, obstacle] : std::exchange(sent_, {})) {
-        const auto request = sending_.extract(id);
-        if (request && obstacle.empty())
-            command_router(now, request.mapped(), observed);
-        else if (request)
-            add(Reply{id, refuse("Guarded", "this director stays master: " + obstacle)});
+    for (const auto& [id, error] : std::exchange(sent_, {})) {
+        const auto router = sending_.extract(id);
+        if (router && error.empty())
+            steer(now, id, {router.mapped(), dbus::RouterAction::failover}, observed);
+        else if (router)
+            refuse_call(id, ErrorName::guarded, "this director stays master: " + error);
     }
-    for (auto& request : std::exchange(requests_, {})) {
-        auto& command = request.command;
-        const bool verifies = command.action == "hand-over";
-        const bool is_master =
-            engine_.is_master(command.target, Family::ipv4) || engine_.is_master(command.target, Family::ipv6);
-        if (command.verb == server) {
-            override_servers(now, request);
-        } else if (command.verb == added) {
-            command_added_server(now, request);
-        } else if (command.verb == count) {
-            command_count(now, request);
-        } else if (command.verb == dbus::Command::Verb::confirm) {
-            command_confirm(now, request);
-        } else if (command.verb == dbus::Command::Verb::cluster) {
-            command_cluster(now, request);
-        } else if (command.verb == member) {
-            command_member(now, request, observed);
-        } else if (verifies || (command.action == "failover" && is_master)) {
-            command.action = "failover";
-            add(SendConnections{request.id, verifies});
-            sending_.emplace(request.id, request);
-        } else {
-            command_router(now, request, observed);
-        }
+    for (const auto& request : std::exchange(requests_, {})) {
+        const Call call{request.id, observed, request.addresses};
+        const auto run_it = [&]<class C>(const C& command) {
+            if constexpr (!kIsReload<C>) this->run(now, call, command);
+        };
+        std::visit(run_it, request.command);
     }
 }
 
-void Director::override_servers(Time now, const Request& request) {
-    const auto& command = request.command;
+void Director::run(Time now, const Call& call, const dbus::OverrideServer& command) {
     auto servers = servers_named(engine_, command.target);
-    if (servers.empty())
-        return add(Reply{request.id, refuse("NoSuchServer", fmt::format("there is no server {}", command.target))});
+    if (servers.empty()) return refuse_call(call.id, ErrorName::no_such_server, "there is no server " + command.target);
     const auto wanted = override_request(now, command);
-    if (!wanted) return add(Reply{request.id, wanted.error()});
+    if (!wanted) return add(Reply{call.id, wanted.error()});
     if (!wanted->admin && !wanted->weight)
         std::ranges::copy(former_addresses(engine_, command.target), std::back_inserter(servers));
     for (const auto& server : servers)
-        emit(now, override_event(server, command.action, command.reason));
+        emit(now, override_event(server, std::string(to_string(command.action)), command.reason));
     orders_.give(now, command, servers);
-    if (command.action == "enable" && !engine_.has_server(servers.front())) {
+    if (command.action == dbus::ServerAction::enable && !engine_.has_server(servers.front())) {
         auto reset = command;
-        reset.action = "reset-weight";
+        reset.action = dbus::ServerAction::reset_weight;
         orders_.give(now, reset, servers);
     }
-    reply_when_arrived(now, request, servers);
+    reply_when_arrived(now, call.id, servers, command.is_local);
 }
 
-void Director::command_router(Time now, const Request& request, const Observed& observed) {
-    const auto& [router, action] = std::tie(request.command.target, request.command.action);
-    const auto refusal = [&](std::string name, std::string text) {
-        add(Reply{request.id, refuse(std::move(name), std::move(text))});
-    };
+// A master sends its connections before it gives up its role.
+void Director::run(Time now, const Call& call, const dbus::OverrideRouter& command) {
+    const bool verifies = command.action == dbus::RouterAction::switchover;
+    const bool is_master =
+        engine_.is_master(command.router, Family::ipv4) || engine_.is_master(command.router, Family::ipv6);
+    if (verifies || (command.action == dbus::RouterAction::failover && is_master)) {
+        add(SendConnections{call.id, verifies});
+        sending_.emplace(call.id, command.router);
+    } else {
+        steer(now, call.id, command, call.observed);
+    }
+}
+
+void Director::steer(Time now, RequestId id, const dbus::OverrideRouter& command, const Observed& observed) {
+    const auto& router = command.router;
+    const std::string action(to_string(command.action));
+    const bool holds = command.action == dbus::RouterAction::hold;
+    const bool releases = command.action == dbus::RouterAction::release;
     const auto& config = engine_.config();
     const bool is_known = std::ranges::count(config.routers, router, &model::VirtualRouter::name) != 0;
-    if (!is_known && !(action == "release" && handoff_.held.contains(router)))
-        return refusal("NoSuchRouter", fmt::format("there is no virtual router {}", router));
+    if (!is_known && !(releases && handoff_.held.contains(router)))
+        return refuse_call(id, ErrorName::no_such_router, "there is no virtual router " + router);
     if (!desired_.is_serving() || (is_known && !observed.routers_run))
-        return refusal("NotReady", "the virtual routers are not started yet");
-    if (action != "hold" && action != "release" && action != "failover")
-        return refusal("InvalidArgument", fmt::format("there is no action {}", action));
+        return refuse_call(id, ErrorName::not_ready, "the virtual routers are not started yet");
     using enum Steer::Action;
-    add(Steer{router, action == "hold" ? hold : action == "release" ? release : failover});
+    add(Steer{router, holds ? hold : releases ? release : failover});
     emit(now, router_command_event(router, action));
-    if (action == "failover") return add(Reply{request.id, router_answer(router, action, true)});
+    if (!holds && !releases) return add(Reply{id, router_answer(router, action, true)});
     for (const auto& name : group_of(config, router))
-        is_handoff_new_ |= action == "hold" ? handoff_.held.insert(name).second : handoff_.held.erase(name) != 0;
-    reply_when_stored(now, request.id, router_answer(router, action, true), router_answer(router, action, false));
+        is_handoff_new_ |= holds ? handoff_.held.insert(name).second : handoff_.held.erase(name) != 0;
+    reply_when_stored(now, id, router_answer(router, action, true), router_answer(router, action, false));
 }
 
-void Director::command_member(Time now, const Request& request, const Observed& observed) {
-    const auto& command = request.command;
-    const auto refusal = [&](std::string name, std::string text) {
-        add(Reply{request.id, refuse(std::move(name), std::move(text))});
-    };
-    const bool leaves = command.action == "leave";
+void Director::run(Time now, const Call& call, const dbus::Leave& command) {
+    const bool serves =
+        !stop_ && announcer_.membership() == peers::Membership::joined && announcer_.announces_anything();
+    if (serves && !command.force && !call.observed.has_other_member)
+        return refuse_call(call.id, ErrorName::guarded,
+                           "no other director announces anything, so clients would get no response; to leave anyway: "
+                           "lvsctl leave --force");
+    change_membership(now, call.id, true);
+}
+
+void Director::run(Time now, const Call& call, const dbus::Join&) {
+    change_membership(now, call.id, false);
+}
+
+void Director::change_membership(Time now, RequestId id, bool leaves) {
     const auto& announcing = engine_.config().announcing;
     if (!announcing.table && (leaves || !handoff_.has_left))
-        return refusal("InvalidArgument", "this director announces nothing: there is no `table` in [announce]");
-    if (stop_) return refusal("NotReady", "lvsd is stopping");
-    const bool serves =
-        announcer_.membership() == peers::Membership::joined && announcer_.summary() != announce::kNothingAnnounced;
-    if (leaves && serves && !command.force && !observed.has_other_member)
-        return refusal("Guarded",
-                       "no other director announces anything, so clients would get no response; to leave anyway: "
-                       "lvsctl leave --force");
-    emit(now, events::daemon_event(ev::override_changed, Level::notice, "this director: " + command.action,
-                                   {{"override", command.action}}));
+        return refuse_call(id, ErrorName::invalid_argument,
+                           "this director announces nothing: there is no `table` in [announce]");
+    if (stop_) return refuse_call(id, ErrorName::not_ready, "lvsd is stopping");
+    const std::string action = leaves ? "leave" : "join";
+    emit(now,
+         events::daemon_event(ev::override_changed, Level::notice, "this director: " + action, {{"override", action}}));
     leaves ? announcer_.leave(now, announcing.leave_timeout) : announcer_.join();
     is_handoff_new_ |= std::exchange(handoff_.has_left, leaves) != leaves;
-    reply_when_stored(now, request.id, member_answer(command.action, true), member_answer(command.action, false));
+    reply_when_stored(now, id, member_answer(action, true), member_answer(action, false));
 }
 
 // ---- replies ----------------------------------------------------------------------------------------------
+
+void Director::refuse_call(RequestId id, ErrorName error, std::string text) {
+    add(Reply{id, refuse(error, std::move(text))});
+}
 
 void Director::reply_when_stored(Time now, RequestId id, dbus::Answer stored, dbus::Answer not_stored) {
     ++sources_.commands;
@@ -141,12 +145,12 @@ void Director::send_replies(Time now) {
 }
 
 void Director::refuse_all() {
-    const auto refusal = refuse("NotReady", "lvsd is stopping");
+    const auto refusal = refuse(ErrorName::not_ready, "lvsd is stopping");
     for (const auto& reload : std::exchange(reloads_, {}))
         reply(reload, refusal);
     for (const auto& request : std::exchange(requests_, {}))
         add(Reply{request.id, refusal});
-    for (const auto& [id, request] : std::exchange(sending_, {}))
+    for (const auto& [id, router] : std::exchange(sending_, {}))
         add(Reply{id, refusal});
     for (const auto& each : std::exchange(rollouts_, {}))
         add(Reply{each.id, each.rollout.is_committed() ? rollout_answer(each.own, each.rollout) : refusal});

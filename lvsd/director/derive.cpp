@@ -142,7 +142,7 @@ void Director::derive_from_config() {
              .client_filters = has_servers ? client_filters(engine_) : desired_.kernel.value.client_filters});
     }
     if (is_reloaded || has_servers || sources_.certificates != derived_.certificates)
-        certificate_obstacle_ = tls_.files().obstacle(config);
+        certificate_error_ = tls_.files().error(config);
     if (is_reloaded || sources_.roles != derived_.roles) {
         std::set<std::string> masters;
         for (const auto& router : config.routers)
@@ -208,10 +208,10 @@ void Director::derive_table(Time now, const Observed& observed) {
 // Only the quorum counts: a sorry server is no reason to keep an address. While a service without quorum waits for
 // lookups or first checks, its tracker keeps its last result.
 void Director::derive_trackers(Time now, const Observed& observed) {
-    const auto& proxy = observed.proxy_obstacle.empty() ? certificate_obstacle_ : observed.proxy_obstacle;
+    const auto& proxy = observed.proxy_error.empty() ? certificate_error_ : observed.proxy_error;
     const bool checks_run = !observed.lacks_checker && !skipped_.leave_service_unserved(engine_);
     if (self_check_.update(now, {observed.ipvs_error, checks_run, host_.forwards4, host_.forwards6, proxy})) {
-        emit(now, unable_event(self_check_.why()));
+        emit(now, self_check_event(self_check_.why()));
         ++sources_.commands;
     }
     const auto& before = desired_.trackers.value;
@@ -298,7 +298,7 @@ void Director::derive_handoff(Time now, const Observed& observed) {
         store_.retry.reset();
         ++handoff_.serial;
     }
-    if (is_store_overdue(now) && store_.trouble.empty()) set_store_trouble(now, "the state directory does not answer");
+    if (is_store_overdue(now) && store_.failure.empty()) set_store_failure(now, "the state directory does not answer");
     if (!store_.damage.empty() && now >= store_.damage_ends) {
         store_.damage.clear();
         out_.has_changed = true;
@@ -309,12 +309,12 @@ bool Director::is_store_overdue(Time now) const {
     return store_.answered != handoff_.serial && now >= store_.since + kStoreTimeout;
 }
 
-void Director::set_store_trouble(Time now, const std::string& trouble) {
-    if (std::exchange(store_.trouble, trouble) == trouble) return;
-    emit(now, trouble.empty() ? events::daemon_event(ev::override_lost, Level::notice, "the state is stored again")
+void Director::set_store_failure(Time now, const std::string& failure) {
+    if (std::exchange(store_.failure, failure) == failure) return;
+    emit(now, failure.empty() ? events::daemon_event(ev::override_lost, Level::notice, "the state is stored again")
                               : events::daemon_event(
                                     ev::override_lost, Level::error,
-                                    trouble + "; trying again, and until then a stop or a reboot loses the overrides"));
+                                    failure + "; trying again, and until then a stop or a reboot loses the overrides"));
 }
 
 }  // namespace lvs::director

@@ -81,7 +81,7 @@ std::optional<Time> Director::deadline() const {
     const auto sooner = [&due](std::optional<Time> time) { due = std::min(due, time.value_or(due)); };
     sooner(cluster_deadline());
     if (!unstored_.empty()) sooner(unstored_.front().deadline);
-    if (store_.answered != handoff_.serial && (store_.trouble.empty() || !held_back_.empty()) && desired_.is_running())
+    if (store_.answered != handoff_.serial && (store_.failure.empty() || !held_back_.empty()) && desired_.is_running())
         sooner(store_.since + kStoreTimeout);
     if (stop_ && !desired_.is_ending() && desired_.phase != Phase::leaving) sooner(stop_->second);
     if (desired_.is_running()) {
@@ -158,21 +158,23 @@ void Director::poll(Time now, const Observed& observed) {
 
 bool Director::on(Time now, Signal signal) {
     constexpr Duration kWardenStart = std::chrono::seconds(2);  // a restart waits this long for a new warden
-    dbus::Command reload{dbus::Command::Verb::apply, {}, {}, {}};
-    reload.scope = dbus::Command::Scope::local;
+    dbus::Apply reload;
+    reload.rollout.scope = dbus::Scope::local;
     if (signal == Signal::reload && !desired_.is_ending()) queue_reload({.id = std::nullopt, .command = reload});
     if (signal != Signal::reload && !stop_) stop_ = {signal, now + kWardenStart};
     return true;
 }
 
 bool Director::on(Time, Request& request) {
-    using enum dbus::Command::Verb;
     is_due_ = true;
     if (!desired_.is_running())
-        add(Reply{request.id, refuse("NotReady", "lvsd is starting or stopping")});
-    else if (const auto verb = request.command.verb;
-             verb == plan || verb == rollback || verb == dbus::Command::Verb::apply)
-        queue_reload({.id = request.id, .command = std::move(request.command)});
+        refuse_call(request.id, ErrorName::not_ready, "lvsd is starting or stopping");
+    else if (const auto* plan = std::get_if<dbus::Plan>(&request.command))
+        queue(request.id, *plan);
+    else if (const auto* change = std::get_if<dbus::Apply>(&request.command))
+        queue(request.id, *change);
+    else if (const auto* rollback = std::get_if<dbus::Rollback>(&request.command))
+        queue(request.id, *rollback);
     else
         requests_.push_back(std::move(request));
     return false;
@@ -293,7 +295,7 @@ bool Director::on(Time now, Stored& stored) {
     for (auto& open = store_.orders; !open.empty() && open.begin()->first <= store_.written; open.erase(open.begin()))
         replica_.on_stored(cluster::Topic::overrides, open.begin()->second);
     store_.retry = stored.error.empty() ? std::nullopt : std::optional(now + kRetry);
-    set_store_trouble(now, stored.error);
+    set_store_failure(now, stored.error);
     is_due_ = true;
     return false;
 }
@@ -322,24 +324,29 @@ state::Snapshot Director::status(Readings readings) const {
     daemon.config.last_attempt = wall(last_reload_.attempted);
     daemon.config.last_ok = last_reload_.error.empty();
     daemon.config.last_error = last_reload_.error;
-    daemon.unable = self_check_.why();
+    daemon.self_check_fault = self_check_.fault();
+    daemon.self_check_error = self_check_.why();
     if (!desired_.kernel.value.is_used) {
         if (readings.lacks_ipvs) daemon.ipvs.last_error.clear();  // then the former services are gone, too
         daemon.ipvs.available = !engine_.config().services.empty();
         if (daemon.ipvs.available) daemon.ipvs.counted = readings.taken;  // the counts of lvsd-proxy are always fresh
     }
-    tls_.add_troubles(readings.troubles);
+    using state::Cause;
+    auto& problems = readings.problems;
+    tls_.add_problems(problems);
     readings.certificates = tls_.shown();
-    readings.troubles.is_resuming = start_.resumes && !has_served_;
-    readings.troubles.unstored = store_.trouble;
-    readings.troubles.damage = store_.damage;
-    readings.troubles.host_names = names_.failures();
-    readings.troubles.name_conflicts = name_conflicts_;
     readings.outliers = &outliers_;
-    readings.troubles.unchecked = skipped_.trouble();
+    if (start_.resumes && !has_served_) problems.push_back({Cause::resuming});
+    add_error(problems, Cause::state_not_stored, store_.failure.empty() ? cluster_store_.failure : store_.failure);
+    add_error(problems, Cause::state_damaged, store_.damage);
+    add_error(problems, Cause::check_skipped, skipped_.failure());
+    for (const auto& failure : names_.failures())
+        problems.push_back({Cause::lookup, failure});
+    for (const auto& conflict : name_conflicts_)
+        problems.push_back({Cause::name_conflict, conflict});
     for (const auto& router : handoff_.held)
         if (std::ranges::count(engine_.config().routers, router, &model::VirtualRouter::name) == 0)
-            readings.troubles.absent_holds.push_back(router);
+            problems.push_back({.cause = Cause::absent_hold, .subject = router});
     for (const auto& [tracker, result] : desired_.trackers.value)
         readings.faults[tracker] = result.why;
     if (!has_served_) readings.vrrp.reset();
@@ -348,7 +355,7 @@ state::Snapshot Director::status(Readings readings) const {
     readings.failed_clients = &failed_clients_;
     describe_cluster(readings);
     announcer_.describe(engine_.config(), readings.cluster);
-    return build_snapshot(readings, engine_, host_.late, announcer_.shown(engine_, readings.export_trouble));
+    return build_snapshot(readings, engine_, host_.late, announcer_.shown(engine_, readings.export_failure));
 }
 
 }  // namespace lvs::director

@@ -87,7 +87,8 @@ private:
     struct Reload {
         enum class Stage : std::uint8_t { waiting, loading, resolving, trying, planned, accepted, probing, switched };
         enum class Role : std::uint8_t { alone, coordinator, participant, follower };  // a follower loads the head
-        struct Part {                                                                  // in a rollout
+        enum class Purpose : std::uint8_t { plan, apply, rollback };
+        struct Part {  // in a rollout
             cluster::DirectorId coordinator = 0;
             std::uint64_t epoch = 0;
             cluster::RevisionId revision = 0;  // 0: none
@@ -96,7 +97,10 @@ private:
             bool may_switch = false, is_finished = false;
         };
         std::optional<RequestId> id;  // absent: nobody waits for a reply
-        dbus::Command command;
+        dbus::Apply command{};
+        Purpose purpose = Purpose::apply;
+        std::uint32_t number = 0;            // as in dbus::Rollback
+        Audience reader = Audience::admins;  // the caller; no check runs for one who is no admin
         Role role = Role::alone;
         cluster::Blob files{};  // null: those on the disk
         Part part{};
@@ -108,14 +112,19 @@ private:
         std::optional<ipvs::Table> table{};
         std::optional<Time> deadline{};  // ends this stage
         engine::Plan plan{};
-        std::string obstacle{};  // as in `plan`, but without guesses
-        [[nodiscard]] bool applies() const { return command.verb != dbus::Command::Verb::plan; }
+        std::string self_check_error{};  // as in `plan`, but without guesses
+        [[nodiscard]] bool applies() const { return purpose != Purpose::plan; }
         // Only an operator who applies the files of this director removes its certificates.
         [[nodiscard]] MissingFiles missing_files() const {
             if (files) return MissingFiles::retain;
             return command.force ? MissingFiles::remove_also_overwritten : MissingFiles::remove;
         }
         [[nodiscard]] bool is_signal() const { return !id && role == Role::alone; }
+    };
+    struct Call {  // the circumstances of a command
+        RequestId id;
+        const Observed& observed;
+        const cluster::InterfaceAddresses& addresses;  // as in Request
     };
     struct Coordinated {
         cluster::Rollout rollout;
@@ -135,7 +144,7 @@ private:
         std::map<std::uint64_t, cluster::Version> open{};   // unanswered generations of Desired::store
         Time since{};
         std::optional<Time> retry{};
-        std::string trouble{};
+        std::string failure{};
         cluster::Owner owner{};
     };
     // Replies that wait for other members. `answer` is JSON.
@@ -168,7 +177,7 @@ private:
         std::uint64_t written = 0, answered = 0;  // serial numbers
         Time since{};                             // when the oldest unanswered write began
         std::optional<Time> retry{};
-        std::string trouble{}, damage{};
+        std::string failure{}, damage{};
         Time damage_ends{};
         std::map<std::uint64_t, cluster::Version> orders{};  // by the serial number of the first handoff that has them
     };
@@ -214,6 +223,9 @@ private:
     void read_kernel(Time now);
 
     // reload.cpp
+    void queue(RequestId id, const dbus::Plan& command);
+    void queue(RequestId id, const dbus::Apply& command);
+    void queue(RequestId id, const dbus::Rollback& command);
     void queue_reload(Reload reload);
     [[nodiscard]] bool begin_loading(Time now, Reload& reload);
     [[nodiscard]] bool advance_plan(Time now, Reload& reload, const Observed& observed);
@@ -223,8 +235,8 @@ private:
     [[nodiscard]] bool advance(Time now, Reload& reload, const Observed& observed);  // true: it has ended
     [[nodiscard]] bool begin_lookups(Time now, Reload& reload);
     [[nodiscard]] bool has_addresses(Time now, Reload& reload) const;
-    [[nodiscard]] std::string obstacle_of(Time now, const Reload& reload, const model::Config& next,
-                                          const Observed& observed, bool guesses) const;
+    [[nodiscard]] std::string self_check_error_after(Time now, const Reload& reload, const model::Config& next,
+                                                     const Observed& observed, bool guesses) const;
     void make_plan(Time now, Reload& reload, const Observed& observed, std::vector<engine::Trial> trials) const;
     [[nodiscard]] bool decide(Time now, Reload& reload);
     void apply(Time now, Reload& reload);
@@ -238,9 +250,13 @@ private:
 
     // commands.cpp
     void run_commands(Time now, const Observed& observed);
-    void override_servers(Time now, const Request& request);
-    void command_router(Time now, const Request& request, const Observed& observed);
-    void command_member(Time now, const Request& request, const Observed& observed);
+    void run(Time now, const Call& call, const dbus::OverrideServer& command);
+    void run(Time now, const Call& call, const dbus::OverrideRouter& command);
+    void run(Time now, const Call& call, const dbus::Leave& command);
+    void run(Time now, const Call& call, const dbus::Join& command);
+    void steer(Time now, RequestId id, const dbus::OverrideRouter& command, const Observed& observed);
+    void change_membership(Time now, RequestId id, bool leaves);
+    void refuse_call(RequestId id, dbus::ErrorName error, std::string text);
     void reply_when_stored(Time now, RequestId id, dbus::Answer stored, dbus::Answer not_stored);
     void send_replies(Time now);
     void refuse_all();
@@ -261,15 +277,22 @@ private:
     [[nodiscard]] std::vector<std::string> unknown_directors(const Files& files) const;  // sentences
 
     // cluster_commands.cpp
-    void command_cluster(Time now, const Request& request);
+    void run(Time now, const Call& call, const dbus::ClusterInit& command);
+    void run(Time now, const Call& call, const dbus::ClusterJoin& command);
+    void run(Time now, const Call& call, const dbus::ClusterRemove& command);
+    void run(Time now, const Call& call, const dbus::ClusterRekey& command);
+    void run(Time now, const Call& call, const dbus::Confirm& command);
+    void run(Time now, const Call& call, const dbus::AddServer& command);
+    void run(Time now, const Call& call, const dbus::RemoveServer& command);
+    void run(Time now, const Call& call, const dbus::CountConnections& command);
+    // These two refuse the call if they return false.
+    [[nodiscard]] bool require_cluster(RequestId id);
+    [[nodiscard]] bool require_key(RequestId id);
     [[nodiscard]] cluster::Holdings holdings() const;
-    void change_key(Time now, const Request& request);
-    void command_confirm(Time now, const Request& request);
-    void command_added_server(Time now, const Request& request);
-    void command_count(Time now, const Request& request);
     [[nodiscard]] cluster::Counted count_connections(const cluster::CountConnections& question) const;
     void on_count_letter(Time now, const cluster::Letter& letter);
-    void reply_when_arrived(Time now, const Request& request, const std::vector<engine::ServerId>& servers);
+    void reply_when_arrived(Time now, RequestId id, const std::vector<engine::ServerId>& servers,
+                            bool is_local = false);
     void answer_waiting(Time now);
     // Absent: it waits on.
     [[nodiscard]] std::optional<dbus::Answer> answer_to(Time now, const AwaitArrival& what, bool is_late) const;
@@ -305,7 +328,7 @@ private:
     void derive_trackers(Time now, const Observed& observed);
     void derive_exports(Time now, const Observed& observed);
     void derive_handoff(Time now, const Observed& observed);
-    void set_store_trouble(Time now, const std::string& trouble);
+    void set_store_failure(Time now, const std::string& failure);
 
     // tls/derive.cpp
     void derive_tls(Time now, const Observed& observed);
@@ -358,7 +381,7 @@ private:
     std::vector<engine::Trial> planned_trials_;  // the last that have run; the next reload reports them, too
     Time planned_{};
     std::vector<Request> requests_;
-    std::map<RequestId, Request> sending_;  // failovers that wait for SendConnections
+    std::map<RequestId, std::string> sending_;  // the routers whose failovers wait for SendConnections
     std::vector<ConnectionsSent> sent_;
     std::deque<Unstored> unstored_;
 
@@ -396,7 +419,7 @@ private:
     std::uint64_t patched_ = 0;        // the engine's generation at the last patch
     std::uint64_t proxied_files_ = 0;  // the sources of the certificates in Desired::proxy
     bool needs_ipvs_ = false, has_routes_ = false;
-    std::string certificate_obstacle_;
+    std::string certificate_error_;
 };
 
 inline constexpr Duration kStoreTimeout = std::chrono::seconds(3);  // then lvsd goes on without the state directory

@@ -12,6 +12,7 @@ namespace lvs::director {
 namespace {
 
 using model::Forward;
+using state::FullNatLimit;
 using Module = FullNatFacts::Module;
 
 template <class Do>
@@ -93,7 +94,7 @@ public:
         describe(service, used, moving);
         // The kernel's module would forget the client before the server answers, unless a persistence engine knows it.
         if (facts_.is_stock() && service.persistence_engine.empty() && std::exchange(service.one_packet, false))
-            add_limit(service, "`one_packet` is off, because it needs lvsd's IPVS module");
+            add_limit(service, FullNatLimit::no_one_packet, "`one_packet` is off, because it needs lvsd's IPVS module");
     }
 
     void resolve_idle_timeout(model::VirtualService& service) {
@@ -160,12 +161,15 @@ private:
                 check.via = model::Via::server;
         });
         const auto text = fmt::format("lvsd-proxy serves it, because {}; a failover breaks its connections", why);
-        out_.shown[service.name] = text;
+        out_.shown[service.name] = {.method = state::FullNatMethod::proxy, .survives_failover = false, .summary = text};
         notes_[{"full NAT", text}].push_back(service.name);
     }
 
-    void add_limit(const model::VirtualService& service, const std::string& text) {
-        out_.shown[service.name] += "; " + text;
+    void add_limit(const model::VirtualService& service, FullNatLimit limit, const std::string& text) {
+        auto& shown = out_.shown[service.name];
+        shown.limits.push_back(limit);
+        if (limit != FullNatLimit::no_one_packet) shown.survives_failover = false;
+        shown.summary += "; " + text;
         if (!service.has_routes()) notes_[{"full NAT", text}].push_back(service.name);
     }
 
@@ -178,23 +182,27 @@ private:
             is_fixed |= std::ranges::count(moving, source, &Prefix::address) == 0;
             is_shared |= moving_.is_virtual(source);
         }
-        out_.shown[service.name] =
-            names.empty() ? "no route leads to a server" : fmt::format("from {}", fmt::join(names, ", "));
-        const auto limit = [&](const std::string& text) { add_limit(service, text); };
+        auto& shown = out_.shown[service.name];
+        shown.method = facts_.is_stock() ? state::FullNatMethod::nftables : state::FullNatMethod::ipvs;
+        shown.sources.assign(sources.begin(), sources.end());
+        shown.summary = names.empty() ? "no route leads to a server" : fmt::format("from {}", fmt::join(names, ", "));
         if (is_fixed && !facts_.is_stock() && (!config_.routers.empty() || service.announce != model::Announce::never))
-            limit("the source address is fixed, so connections will not survive a failover (see fullnat.md)");
+            add_limit(service, FullNatLimit::fixed_source,
+                      "the source address is fixed, so connections will not survive a failover (see fullnat.md)");
         if (service.active == model::Active::master)
-            limit("only the master has the service, so connections will not survive a failover");
+            add_limit(service, FullNatLimit::master_only,
+                      "only the master has the service, so connections will not survive a failover");
         if (facts_.module == Module::stock)
-            limit(
+            add_limit(
+                service, FullNatLimit::stock_module,
                 "the kernel's IPVS module and nftables do it; connections will not survive a failover, and there is no "
-                "fast "
-                "path (fullnat.md has more limits)");
+                "fast path (fullnat.md has more limits)");
         if (facts_.is_stock() && is_shared)
-            limit(
+            add_limit(
+                service, FullNatLimit::shared_source,
                 "the source address is virtual, so after a failover a client can get data of another; use a fixed one");
         if (service.proxy_protocol_in_kernel)
-            out_.shown[service.name] += "; the kernel writes the PROXY header, so the servers must not use SYN cookies";
+            shown.summary += "; the kernel writes the PROXY header, so the servers must not use SYN cookies";
     }
 
     const model::Config& config_;

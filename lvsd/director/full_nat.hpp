@@ -26,6 +26,7 @@
 
 #include "ipvs/source_nat.hpp"
 #include "lvsd/model/model.hpp"
+#include "lvsd/state/state.hpp"
 
 namespace lvs::director {
 
@@ -47,9 +48,9 @@ struct FullNatFacts {
 };
 
 struct FullNat {
-    ipvs::SourceNat source_nat{};                // has sources only with the kernel's module
-    std::map<std::string, std::string> shown{};  // by service, for state::Service::full_nat
-    std::vector<std::string> notes{};            // for state::Daemon::notes
+    ipvs::SourceNat source_nat{};                         // has sources only with the kernel's module
+    std::map<std::string, state::FullNatStatus> shown{};  // by service, for state::Service::full_nat
+    std::vector<std::string> notes{};                     // for state::Daemon::notes
 };
 
 // Whether resolve_full_nat() may change the service.

@@ -39,7 +39,7 @@ enum class Signal : std::uint8_t { reload, stop, restart };
 struct Request {  // gets exactly one Reply
     RequestId id{};
     dbus::Command command;
-    cluster::InterfaceAddresses addresses{};  // only for a command to the cluster
+    cluster::InterfaceAddresses addresses{};  // only for dbus::ClusterInit
 };
 struct ConfigLoaded {  // answers ReadConfig
     config::Loaded loaded;
@@ -111,7 +111,7 @@ struct Stored {  // the state directory has the handoff with this serial number,
 };
 struct ConnectionsSent {  // answers SendConnections
     RequestId id{};
-    std::string obstacle;  // why a failover would break connections; empty: it would not
+    std::string error;  // why a failover would break connections; empty: it would not
 };
 struct SessionsListed {};  // answers ListSessions
 using Input =
@@ -128,7 +128,7 @@ struct Observed {
     const std::vector<Process>& proxies;
     const ProxyTotals& proxy_totals;
     std::string ipvs_error{};       // empty: the kernel takes the table
-    std::string proxy_obstacle{};   // empty: lvsd-proxy can serve
+    std::string proxy_error{};      // empty: lvsd-proxy can serve
     bool is_table_settled = false;  // the kernel has the desired table
     bool is_table_stopped = false;  // see Ending
     bool lacks_checker = false;
@@ -139,7 +139,7 @@ struct Observed {
     bool warden_has_handoff = false;
     bool is_notifier_idle = true;
     bool has_other_member = true;  // another active director takes traffic, or lvsd cannot know
-    HeardChoices choices{};
+    RemoteChoices choices{};
     const ipvs::Table* sent = nullptr;  // the table of all patches so far; null: no session can be listed
     std::vector<cluster::Neighbor> neighbors{};
     std::int64_t wall_seconds = 0;  // since 1970; certificates have dates

@@ -15,7 +15,7 @@
 namespace lvs::director {
 namespace {
 
-constexpr std::size_t kMostPlans = 8, kMostReloads = 64, kMostTrials = 1000;
+constexpr std::size_t kMaxPlans = 8, kMaxReloads = 64, kMaxTrials = 1000;
 constexpr Duration kTrialsLast = std::chrono::minutes(1);
 constexpr Duration kMemberWait = std::chrono::seconds(2);
 constexpr Duration kKnownNameWait = std::chrono::seconds(1);
@@ -72,10 +72,6 @@ bool depends_on_facts(const model::Config& config) {
     return std::ranges::any_of(config.services, depends_on_module) || !host_names_in(config).empty();
 }
 
-Audience reader_of(const dbus::Command& command) {
-    return command.is_authorized ? Audience::admins : Audience::everybody;
-}
-
 }  // namespace
 
 const model::Config& Director::config_of(const Reload& reload) const {
@@ -83,7 +79,7 @@ const model::Config& Director::config_of(const Reload& reload) const {
 }
 
 const std::string& Director::path_of(const Reload& reload) const {
-    return reload.command.target.empty() ? start_.config_path : reload.command.target;
+    return reload.command.path.empty() ? start_.config_path : reload.command.path;
 }
 
 void Director::reply(const Reload& reload, dbus::Answer answer) {
@@ -91,10 +87,27 @@ void Director::reply(const Reload& reload, dbus::Answer answer) {
     if (reload.id) add(Reply{*reload.id, std::move(answer)});
 }
 
+void Director::queue(RequestId id, const dbus::Plan& command) {
+    const auto reader = command.is_authorized ? Audience::admins : Audience::everybody;
+    queue_reload({.id = id, .command = {.path = command.path}, .purpose = Reload::Purpose::plan, .reader = reader});
+}
+
+void Director::queue(RequestId id, const dbus::Apply& command) {
+    queue_reload({.id = id, .command = command});
+}
+
+void Director::queue(RequestId id, const dbus::Rollback& command) {
+    queue_reload({.id = id,
+                  .command = {.force = true, .rollout = command.rollout},
+                  .purpose = Reload::Purpose::rollback,
+                  .number = command.number});
+}
+
 // Every user may ask for a plan. So plans have a lower limit, and reloads do not wait for those that have not begun.
 void Director::queue_reload(Reload reload) {
-    if (reloads_.size() >= (reload.applies() ? kMostReloads : kMostPlans))
-        return reply(reload, refuse("NotReady", "too many plans and reloads wait for their files; try again"));
+    if (reloads_.size() >= (reload.applies() ? kMaxReloads : kMaxPlans))
+        return reply(reload,
+                     refuse(ErrorName::not_ready, "too many plans and reloads wait for their files; try again"));
     if (reload.is_signal()) ++desired_.reload_signals;
     const auto is_waiting_plan = [](const Reload& each) {
         return !each.applies() && each.stage == Reload::Stage::waiting;
@@ -138,7 +151,7 @@ bool Director::advance(Time now, Reload& reload, const Observed& observed) {
 
 // Returns false if the reload is refused. An apply waits a moment for members that are about to connect.
 bool Director::begin_loading(Time now, Reload& reload) {
-    if (reload.applies() && reload.role == Reload::Role::alone && reload.command.scope != dbus::Command::Scope::local &&
+    if (reload.applies() && reload.role == Reload::Role::alone && reload.command.rollout.scope != dbus::Scope::local &&
         replica_.is_catching_up()) {
         if (!reload.deadline) reload.deadline = now + kMemberWait;
         if (reload.deadline > now) return true;
@@ -156,7 +169,7 @@ bool Director::advance_plan(Time now, Reload& reload, const Observed& observed) 
     const auto has_result = [](const auto& trial) { return trial.second.has_value(); };
     if (reload.stage == resolving && has_addresses(now, reload) && (reload.table || !reload.needs_table)) {
         make_plan(now, reload, observed, {});
-        if (reload.plan.new_checks.empty() || !reload.command.is_authorized) return decide(now, reload);
+        if (reload.plan.new_checks.empty() || reload.reader != Audience::admins) return decide(now, reload);
         if (reload.applies() && !reload.plan.depends_on_trials) {  // only the plan without trials can show that
             // This reload does not wait for checks, but it repeats what its plan has reported.
             if (!planned_trials_.empty() && now - planned_ < kTrialsLast)
@@ -164,7 +177,7 @@ bool Director::advance_plan(Time now, Reload& reload, const Observed& observed) 
             return decide(now, reload);
         }
         auto& checks = reload.plan.new_checks;
-        checks.resize(std::min(checks.size(), kMostTrials));
+        checks.resize(std::min(checks.size(), kMaxTrials));
         Duration longest{};
         for (const auto& wanted : checks) {
             reload.trials[wanted.id];
@@ -195,7 +208,7 @@ bool Director::begin_lookups(Time now, Reload& reload) {
         errors = lost_certificates(engine_.config(), tls_.files(), config_of(reload), certificates_after(reload),
                                    path_of(reload));
     if (!errors.empty()) {
-        refuse_reload(now, reload, errors, refuse(errors, reader_of(reload.command)));
+        refuse_reload(now, reload, errors, refuse(errors, reload.reader));
         return false;
     }
     if (reload.role == Reload::Role::coordinator && !begin_rollout(now, reload)) return false;
@@ -221,8 +234,8 @@ bool Director::has_addresses(Time now, Reload& reload) const {
 }
 
 // Why the self-check would fail with the new configuration. Empty: it would pass, or it fails already.
-std::string Director::obstacle_of(Time now, const Reload& reload, const model::Config& next, const Observed& observed,
-                                  bool guesses) const {
+std::string Director::self_check_error_after(Time now, const Reload& reload, const model::Config& next,
+                                             const Observed& observed, bool guesses) const {
     if (!self_check_.why().empty()) return {};
     SelfCheck::Inputs inputs{observed.ipvs_error, true, host_.forwards4, host_.forwards6};
     if (guesses && !needs_ipvs_ && !reload.candidate->has_ipvs) inputs.ipvs_error = "its module may be missing";
@@ -245,7 +258,7 @@ void Director::make_plan(Time now, Reload& reload, const Observed& observed, std
                             .uncertified = tls_.files().names_without(certificates_after(reload)),
                             .kinds = checkers::kinds(),
                             .is_stock = host_.full_nat.is_stock(),
-                            .reader = reader_of(reload.command)};
+                            .reader = reload.reader};
     auto addresses = names_.known();
     for (const auto& [key, answer] : reload.answers) {
         if (auto records = records_in(answer.value_or(runner::CommandEnd{}), key); !records.empty())
@@ -260,15 +273,16 @@ void Director::make_plan(Time now, Reload& reload, const Observed& observed, std
         (void)resolve_full_nat(*resolved, host_.full_nat, host_.late.own_addresses);
     }
     const auto& next = resolved ? *resolved : config_of(reload);
-    facts.obstacle = obstacle_of(now, reload, next, observed, true);
-    reload.obstacle = facts.obstacle.empty() ? "" : obstacle_of(now, reload, next, observed, false);
+    facts.self_check_error = self_check_error_after(now, reload, next, observed, true);
+    reload.self_check_error =
+        facts.self_check_error.empty() ? "" : self_check_error_after(now, reload, next, observed, false);
     reload.plan = engine::make_plan(now, engine_, next, facts);
 }
 
 // Returns true if the request has ended.
 bool Director::decide(Time now, Reload& reload) {
     if (!reload.applies()) {
-        reply(reload, plan_answer(reload.plan, reload.candidate->loaded.warnings, reader_of(reload.command)));
+        reply(reload, plan_answer(reload.plan, reload.candidate->loaded.warnings, reload.reader));
         return true;
     }
     const auto why = reload.plan.needs_force() && !reload.command.force
@@ -276,7 +290,7 @@ bool Director::decide(Time now, Reload& reload) {
                      : reload.part.revision != 0 ? objection_to(reload)
                                                  : "";
     if (!why.empty()) {
-        refuse_reload(now, reload, {config::public_error(path_of(reload), why)}, refuse("Guarded", why));
+        refuse_reload(now, reload, {config::public_error(path_of(reload), why)}, refuse(ErrorName::guarded, why));
         return true;
     }
     reload.stage = Reload::Stage::planned;
@@ -335,7 +349,7 @@ void Director::apply(Time now, Reload& reload) {
                                     {"routers", fmt::format("{}", engine_.config().routers.size())},
                                     {"services", fmt::format("{}", engine_.config().services.size())}}));
     reload.plan.guard.clear();  // the guard did not apply, or was overridden
-    reply(reload, plan_answer(reload.plan, reload.candidate->loaded.warnings, reader_of(reload.command)));
+    reply(reload, plan_answer(reload.plan, reload.candidate->loaded.warnings, reload.reader));
 }
 
 void Director::commit(Time now, Reload& reload) {

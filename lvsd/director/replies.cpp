@@ -15,14 +15,13 @@ namespace {
 namespace json = boost::json;
 using dbus::Answer;
 
-constexpr std::size_t kMostDiagnostics = 50;  // keeps an answer readable
+constexpr std::size_t kMaxDiagnostics = 50;  // keeps an answer readable
 
 std::string text_of(const std::vector<config::Diagnostic>& diagnostics, Audience reader) {
     std::string out;
-    for (std::size_t i = 0; i < std::min(diagnostics.size(), kMostDiagnostics); ++i)
+    for (std::size_t i = 0; i < std::min(diagnostics.size(), kMaxDiagnostics); ++i)
         out += (i == 0 ? "" : "\n") + text_for(reader, diagnostics[i]);
-    if (diagnostics.size() > kMostDiagnostics)
-        out += fmt::format("\nand {} more", diagnostics.size() - kMostDiagnostics);
+    if (diagnostics.size() > kMaxDiagnostics) out += fmt::format("\nand {} more", diagnostics.size() - kMaxDiagnostics);
     return out;
 }
 
@@ -97,7 +96,7 @@ json::array changed_keys(const engine::Plan& plan) {
 
 std::string json_text(const engine::Plan& plan, const std::vector<config::Diagnostic>& of_files, Audience reader) {
     json::array routers, checks, warnings;
-    for (const auto& warning : of_files | std::views::take(kMostDiagnostics))
+    for (const auto& warning : of_files | std::views::take(kMaxDiagnostics))
         warnings.emplace_back(text_for(reader, warning));
     for (const auto& router : plan.routers)
         routers.push_back(
@@ -159,16 +158,16 @@ struct Target {
 
 }  // namespace
 
-Answer refuse(std::string name, std::string text) {
-    return {"", std::move(name), std::move(text)};
+Answer refuse(ErrorName error, std::string text) {
+    return {"", error, std::move(text)};
 }
 
 Answer refuse(const std::vector<config::Diagnostic>& diagnostics, Audience reader) {
-    return refuse("InvalidConfig", text_of(diagnostics, reader));
+    return refuse(ErrorName::invalid_config, text_of(diagnostics, reader));
 }
 
 Answer plan_answer(const engine::Plan& plan, const std::vector<config::Diagnostic>& warnings, Audience reader) {
-    return {json_text(plan, warnings, reader), "", ""};
+    return {json_text(plan, warnings, reader)};
 }
 
 Answer rollout_answer(const Answer& plan, const cluster::Rollout& rollout) {
@@ -187,19 +186,19 @@ Answer rollout_answer(const Answer& plan, const cluster::Rollout& rollout) {
     out["directors"] = std::move(directors);
     out["revision"] = rollout.is_committed() ? rollout.revision().number : 0;
     out["confirm_within_us"] = rollout.revision().confirm_within / std::chrono::microseconds(1);
-    return {json::serialize(out), "", ""};
+    return {json::serialize(out)};
 }
 
 Answer override_answer(const std::vector<engine::ServerId>& servers, bool is_stored) {
-    return {json::serialize(json::object{{"servers", json_of(servers)}, {"stored", is_stored}}), "", ""};
+    return {json::serialize(json::object{{"servers", json_of(servers)}, {"stored", is_stored}})};
 }
 
 Answer router_answer(const std::string& router, const std::string& action, bool is_stored) {
-    return {json::serialize(json::object{{"router", router}, {"action", action}, {"stored", is_stored}}), "", ""};
+    return {json::serialize(json::object{{"router", router}, {"action", action}, {"stored", is_stored}})};
 }
 
 Answer member_answer(const std::string& action, bool is_stored) {
-    return {json::serialize(json::object{{"action", action}, {"stored", is_stored}}), "", ""};
+    return {json::serialize(json::object{{"action", action}, {"stored", is_stored}})};
 }
 
 std::vector<engine::ServerId> servers_named(const engine::Engine& engine, const std::string& target) {
@@ -236,26 +235,25 @@ std::vector<engine::ServerId> former_addresses(const engine::Engine& engine, con
     return out;
 }
 
-std::expected<OverrideRequest, Answer> override_request(Time now, const dbus::Command& command) {
+std::expected<OverrideRequest, Answer> override_request(Time now, const dbus::OverrideServer& command) {
     const auto when = [now](Duration span) { return span > Duration{} ? std::optional(now + span) : std::nullopt; };
-    const auto& action = command.action;
-    if (action == "enable" || action == "undrain") return OverrideRequest{};
-    if (action == "reset-weight") return OverrideRequest{.is_weight = true, .admin = {}, .weight = {}};
-    if (action == "weight") {
+    using dbus::ServerAction;
+    const auto action = command.action;
+    if (action == ServerAction::enable || action == ServerAction::undrain) return OverrideRequest{};
+    if (action == ServerAction::reset_weight) return OverrideRequest{.is_weight = true, .admin = {}, .weight = {}};
+    if (action == ServerAction::weight) {
         const auto weight = Weight::make(command.weight);
         if (!weight)
-            return std::unexpected(
-                refuse("InvalidArgument", fmt::format("a weight is from {} to {}", Weight::kMin, Weight::kMax)));
+            return std::unexpected(refuse(ErrorName::invalid_argument,
+                                          fmt::format("a weight is from {} to {}", Weight::kMin, Weight::kMax)));
         return OverrideRequest{.is_weight = true,
                                .admin = {},
                                .weight = engine::WeightOverride{*weight, command.reason, when(command.expires)}};
     }
     engine::AdminOverride admin{engine::Admin::disabled, command.reason, when(command.expires), {}};
-    if (action == "drain" || action == "maintenance") {
-        admin.mode = action == "drain" ? engine::Admin::draining : engine::Admin::maintenance;
+    if (action == ServerAction::drain || action == ServerAction::maintenance) {
+        admin.mode = action == ServerAction::drain ? engine::Admin::draining : engine::Admin::maintenance;
         admin.deadline = when(command.timeout);
-    } else if (action != "disable") {
-        return std::unexpected(refuse("InvalidArgument", fmt::format("there is no action {}", action)));
     }
     return OverrideRequest{.is_weight = false, .admin = admin, .weight = {}};
 }

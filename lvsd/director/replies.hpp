@@ -16,7 +16,9 @@
 
 namespace lvs::director {
 
-[[nodiscard]] dbus::Answer refuse(std::string name, std::string text);
+using dbus::ErrorName;
+
+[[nodiscard]] dbus::Answer refuse(ErrorName error, std::string text);
 [[nodiscard]] dbus::Answer refuse(const std::vector<config::Diagnostic>& diagnostics, Audience reader);
 [[nodiscard]] dbus::Answer plan_answer(const engine::Plan& plan, const std::vector<config::Diagnostic>& warnings,
                                        Audience reader);
@@ -38,6 +40,7 @@ struct OverrideRequest {
     std::optional<engine::AdminOverride> admin;
     std::optional<engine::WeightOverride> weight;
 };
-[[nodiscard]] std::expected<OverrideRequest, dbus::Answer> override_request(Time now, const dbus::Command& command);
+[[nodiscard]] std::expected<OverrideRequest, dbus::Answer> override_request(Time now,
+                                                                            const dbus::OverrideServer& command);
 
 }  // namespace lvs::director

@@ -12,7 +12,7 @@
 namespace lvs::director {
 namespace {
 
-using Scope = dbus::Command::Scope;
+using dbus::Scope;
 
 constexpr Duration kFollowAgain = std::chrono::seconds(10);
 constexpr Duration kLongestRollout = std::chrono::minutes(3);  // for a coordinator that hangs
@@ -38,10 +38,10 @@ cluster::Revision Director::revision_of(const Reload& reload, std::string summar
     for (const auto& entry : history_.entries())  // the files of a rollback are not on the disk
         if (entry.files == reload.files) restricted = entry.revision.restricted;
     return {.id = replica_.random(),
-            .user = reload.command.user,
+            .user = reload.command.rollout.user,
             .director = sources_.reloads == 0 ? name_in(*reload.candidate->loaded.config) : replica_.name(),
             .summary = std::move(summary),
-            .confirm_within = reload.command.confirm_within,
+            .confirm_within = reload.command.rollout.confirm_within,
             .texts = reload.candidate->files.texts,
             .restricted = std::move(restricted)};
 }
@@ -52,24 +52,24 @@ cluster::Revision Director::revision_of(const Reload& reload, std::string summar
 bool Director::choose_files(Time now, Reload& reload) {
     const auto& command = reload.command;
     if (reload.role != Reload::Role::alone || !reload.applies()) return true;
-    if (command.verb == dbus::Command::Verb::rollback) {
-        const auto* entry = history_.find(now, command.number);
+    if (reload.purpose == Reload::Purpose::rollback) {
+        const auto* entry = history_.find(now, reload.number);
         if (entry == nullptr) {
             reply(reload,
-                  refuse("InvalidArgument",
-                         command.number == 0
+                  refuse(ErrorName::invalid_argument,
+                         reload.number == 0
                              ? "the history has no other configuration"
-                             : fmt::format("the history has no configuration {}; see lvsctl history", command.number)));
+                             : fmt::format("the history has no configuration {}; see lvsctl history", reload.number)));
             return false;
         }
         reload.files = entry->files;
-        reload.command.number = entry->revision.number;
-        reload.command.force = true;
+        reload.number = entry->revision.number;
         // Files that came from one director's disk may be right only there.
-        if (history_.head(now)->revision.is_local && entry->revision.is_local) reload.command.scope = Scope::local;
+        if (history_.head(now)->revision.is_local && entry->revision.is_local)
+            reload.command.rollout.scope = Scope::local;
     }
-    if (replica_.members().empty()) reload.command.scope = Scope::local;
-    if (command.scope != Scope::local || reload.files || command.confirm_within != Duration{})
+    if (replica_.members().empty()) reload.command.rollout.scope = Scope::local;
+    if (command.rollout.scope != Scope::local || reload.files || command.rollout.confirm_within != Duration{})
         reload.role = Reload::Role::coordinator;
     return true;
 }
@@ -88,15 +88,17 @@ ReadConfig Director::read_request(const Reload& reload) const {
 // False: it is refused.
 bool Director::begin_rollout(Time now, Reload& reload) {
     const auto& command = reload.command;
-    const auto members = command.scope == Scope::local ? std::vector<cluster::MemberStatus>() : replica_.members();
-    if (const auto absent = absentees_text(members); !absent.empty() && command.scope != Scope::partial) {
-        reply(reload, refuse("Unreachable", absent + "nothing was changed. With --partial lvsd goes on, and a member "
-                                                     "catches up when it returns; --local changes only this director"));
+    const auto members =
+        command.rollout.scope == Scope::local ? std::vector<cluster::MemberStatus>() : replica_.members();
+    if (const auto absent = absentees_text(members); !absent.empty() && command.rollout.scope != Scope::partial) {
+        reply(reload, refuse(ErrorName::unreachable,
+                             absent + "nothing was changed. With --partial lvsd goes on, and a member "
+                                      "catches up when it returns; --local changes only this director"));
         return false;
     }
-    auto revision = revision_of(reload, command.verb == dbus::Command::Verb::rollback
-                                            ? fmt::format("rollback to {}", command.number)
-                                            : changes_text(reload));
+    auto revision =
+        revision_of(reload, reload.purpose == Reload::Purpose::rollback ? fmt::format("rollback to {}", reload.number)
+                                                                        : changes_text(reload));
     revision.is_local = members.empty();
     offer_certificates(now, *reload.candidate);
     reload.part = {replica_.id(), replica_.epoch(replica_.id()), revision.id, now + kLongestRollout};
@@ -117,7 +119,7 @@ void Director::advance_rollouts(Time now) {
         const auto& failure = each.rollout.failure();
         if (failure.empty()) {
             add(Reply{each.id, rollout_answer(each.own, each.rollout)});
-        } else if (!each.own.error_name.empty()) {
+        } else if (each.own.error) {
             add(Reply{each.id, std::move(each.own)});
         } else {
             const auto text = failure + "; all directors keep the former configuration";
@@ -126,7 +128,7 @@ void Director::advance_rollouts(Time now) {
                 "an apply has failed, and the journal says why; all directors keep the former configuration");
             event.log_message = text;  // the refusal of another director may quote the file
             emit(now, std::move(event));
-            add(Reply{each.id, refuse("Refused", text)});
+            add(Reply{each.id, refuse(ErrorName::refused, text)});
         }
         return true;
     });
@@ -138,15 +140,15 @@ void Director::on_prepare(Time now, cluster::DirectorId from, cluster::Prepare& 
     const auto is_open = [](const Reload& each) { return each.part.revision != 0 && !each.part.is_finished; };
     Reload reload{
         .id = std::nullopt,
-        .command = {dbus::Command::Verb::apply, {}, {}, {}, prepare.force},
+        .command = {.force = prepare.force},
         .role = Reload::Role::participant,
         .files = prepare.files,
         .part = {from, replica_.epoch(from), prepare.revision.id, now + kLongestRollout, std::move(prepare.former)}};
-    reload.command.confirm_within = prepare.revision.confirm_within;
+    reload.command.rollout.confirm_within = prepare.revision.confirm_within;
     if (stop_ || !prepare.files)
-        reply(reload, refuse("NotReady", "lvsd is stopping"));
+        reply(reload, refuse(ErrorName::not_ready, "lvsd is stopping"));
     else if (std::ranges::any_of(reloads_, is_open))
-        reply(reload, refuse("NotReady", "another apply is under way; try again"));
+        reply(reload, refuse(ErrorName::not_ready, "another apply is under way; try again"));
     else
         queue_reload(std::move(reload));
 }
@@ -181,7 +183,7 @@ std::string Director::objection_to(const Reload& reload) const {
     if (!disk.obstacle.empty()) return "cannot " + disk.obstacle + "; `systemctl reload lvsd` writes no file";
     if (reload.role == Reload::Role::participant && !name.empty() && name != replica_.name())
         return fmt::format("`name` of [cluster] is \"{}\", but all directors get this file; remove that line", name);
-    const bool has_others = reload.command.scope != Scope::local;
+    const bool has_others = reload.command.rollout.scope != Scope::local;
     if (has_others && !next.channel)
         return "`channel = false` ends the link that this apply needs; run lvsctl apply --local on each director";
     if (has_others && reload.candidate->files.key.value_or("") != files_.key.value_or(""))
@@ -190,9 +192,9 @@ std::string Director::objection_to(const Reload& reload) const {
             "put the new key on all directors and run `systemctl reload lvsd` on each",
             key_place(next), next.key_file == files_.cluster.key_file ? "another member" : key_place(files_.cluster));
     if (reload.command.force) return {};
-    if (has_others && !reload.obstacle.empty())
+    if (has_others && !reload.self_check_error.empty())
         return fmt::format("{} could not balance traffic afterwards: {}; to do it anyway: lvsctl apply --force",
-                           replica_.name(), reload.obstacle);
+                           replica_.name(), reload.self_check_error);
     if (disk.edited.empty()) return {};
     const bool is_here = reload.role == Reload::Role::coordinator;
     return fmt::format(
@@ -205,8 +207,9 @@ std::string Director::objection_to(const Reload& reload) const {
 // The state directory must first know that the files may be on the disk without being committed.
 bool Director::accept(Time now, Reload& reload) {
     if (!is_history_stored(now)) return false;
-    if (reload.command.confirm_within != Duration{} && !cluster_store_.trouble.empty()) {
-        reply(reload, refuse("NotReady", cluster_store_.trouble + ", so --confirm would not outlive a restart"));
+    if (reload.command.rollout.confirm_within != Duration{} && !cluster_store_.failure.empty()) {
+        reply(reload,
+              refuse(ErrorName::not_ready, cluster_store_.failure + ", so --confirm would not outlive a restart"));
         return true;
     }
     const auto* head = history_.head(now);
@@ -214,7 +217,7 @@ bool Director::accept(Time now, Reload& reload) {
                        .last_number = history_.last_number(),
                        .has_it = head != nullptr && head->files->hash == reload.candidate->files.bundle->hash &&
                                  !head->lapses() && !reload.candidate->disk.differs &&
-                                 reload.command.confirm_within == Duration{},
+                                 reload.command.rollout.confirm_within == Duration{},
                        .changes = !reload.plan.empty()};
     for (const auto& router : engine_.config().routers)
         vote.masters += engine_.is_master(router.name, Family::ipv4) || engine_.is_master(router.name, Family::ipv6);
@@ -269,10 +272,8 @@ bool Director::follow_head(Time now) {
                                            fmt::format("configuration {} was not confirmed within {}; going back to {}",
                                                        last.revision.number, to_string(last.revision.confirm_within),
                                                        head->revision.number)));
-        reloads_.push_front({.id = std::nullopt,
-                             .command = {dbus::Command::Verb::apply, {}, {}, {}, true},
-                             .role = Reload::Role::follower,
-                             .files = head->files});
+        reloads_.push_front(
+            {.id = std::nullopt, .command = {.force = true}, .role = Reload::Role::follower, .files = head->files});
         return false;
     } else if (head->lapses() && history_.disk().proposed == 0) {
         history_.propose(head->files->hash);  // it has missed the rollout, and the files may lapse before a restart
@@ -302,9 +303,9 @@ bool Director::on(Time now, FilesWritten& written) {
         emit(now, events::daemon_event(ev::reload, Level::warning, note));
     // An operator who has edited such a file waits for its reload, which would read the other text.
     std::erase_if(reloads_, [this](const Reload& reload) {
-        const bool is_void = !replaced_.empty() && reload.id && reload.command.verb == dbus::Command::Verb::apply &&
+        const bool is_void = !replaced_.empty() && reload.id && reload.purpose == Reload::Purpose::apply &&
                              path_of(reload) == start_.config_path;
-        if (is_void) reply(reload, refuse("Refused", "another apply came first: " + replaced_.front()));
+        if (is_void) reply(reload, refuse(ErrorName::refused, "another apply came first: " + replaced_.front()));
         return is_void;
     });
     if (!written.error.empty()) {

@@ -14,22 +14,22 @@ constexpr std::array<Duration, 5> kFaultDelays{std::chrono::seconds(3), std::chr
 
 }  // namespace
 
-model::Config with_balancing(const model::Config& config, bool yields) {
+model::Config with_balancing(const model::Config& config, bool tracks_self_check) {
     model::Config out;
     out.routers = config.routers;
     out.sync_groups = config.sync_groups;
     out.trackers = config.trackers;
-    if (!yields) return out;
+    if (!tracks_self_check) return out;
     auto& tracker = out.trackers.emplace_back();
     tracker.name = tracker.target = kBalancing;
     tracker.kind = model::TrackerKind::service;
     for (auto& router : out.routers) {
         if (router.priority.value() == vrrp::kOwner) continue;  // its priority never changes
-        auto weight = vrrp::handicap(router.priority);
+        auto weight = vrrp::priority_penalty(router.priority);
         for (const auto& track : router.track)  // positive weights must not make up for it
             weight -= std::max<std::int32_t>(track.weight, 0);
-        const bool shows_handicap = router.priority.value() > vrrp::kHandicapped;
-        router.track.push_back({kBalancing, shows_handicap ? weight : 0});  // 0: a fault
+        const bool shows_penalty = router.priority.value() > vrrp::kMaxPenalizedPriority;
+        router.track.push_back({kBalancing, shows_penalty ? weight : 0});  // 0: a fault
     }
     return out;
 }
@@ -58,6 +58,9 @@ bool SelfCheck::update(Time now, const Inputs& inputs) {
                                                  "net.ipv4.ip_forward is 0, but a service uses NAT",
                                                  "net.ipv6.conf.all.forwarding is 0, but a service uses NAT",
                                                  inputs.proxy_error};
+    using Fault = state::SelfCheckFault;
+    constexpr std::array kKinds{Fault::ipvs, Fault::checks, Fault::forwarding, Fault::forwarding, Fault::proxy};
+    fault_ = Fault::none;
     std::string why;
     for (std::size_t i = 0; i < kFaults; ++i) {
         if (!is_there[i]) {
@@ -66,6 +69,7 @@ bool SelfCheck::update(Time now, const Inputs& inputs) {
         }
         if (!since_[i]) since_[i] = has_updated_ ? now : now - kFaultDelays[i];
         if (now - *since_[i] < kFaultDelays[i]) continue;
+        if (fault_ == Fault::none) fault_ = kKinds[i];
         why += (why.empty() ? "" : "; ") + words[i];
     }
     has_updated_ = true;
@@ -92,7 +96,7 @@ void SkippedChecks::forget_removed(const engine::Engine& engine) {
     std::erase_if(lasting_, [this](const auto& entry) { return !once_.contains(entry.first); });
 }
 
-std::string SkippedChecks::trouble() const {
+std::string SkippedChecks::failure() const {
     if (lasting_.empty()) return {};
     return lasting_.begin()->second + (lasting_.size() == 1 ? "" : fmt::format("; and {} more", lasting_.size() - 1));
 }

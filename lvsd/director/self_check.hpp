@@ -12,14 +12,15 @@
 
 #include "lvsd/engine/engine.hpp"
 #include "lvsd/model/model.hpp"
+#include "lvsd/state/state.hpp"
 
 namespace lvs::director {
 
 // The tracker that lvsd adds to every virtual router. No tracker of the configuration can have a "/" in its name.
 inline constexpr const char* kBalancing = "lvsd/balancing";
 
-// Routers, groups and trackers of `config`, without its services. With `yields`, every router depends on kBalancing.
-[[nodiscard]] model::Config with_balancing(const model::Config& config, bool yields);
+// Routers, groups and trackers of `config`, without its services. With `tracks_self_check`, every router depends on kBalancing.
+[[nodiscard]] model::Config with_balancing(const model::Config& config, bool tracks_self_check);
 
 class SelfCheck {
 public:
@@ -42,6 +43,7 @@ public:
     // after a delay, because the kernel may refuse a single command and the checker may be restarting. A fault of the
     // proxy counts at once.
     [[nodiscard]] bool update(Time now, const Inputs& inputs);
+    [[nodiscard]] state::SelfCheckFault fault() const { return fault_; }
     [[nodiscard]] const std::string& why() const { return why_; }  // empty: it can balance traffic
 
 private:
@@ -51,6 +53,7 @@ private:
     bool needs_ipvs_ = false, needs_checks_ = false, needs_forwarding4_ = false, needs_forwarding6_ = false;
     bool has_updated_ = false;
     std::array<std::optional<Time>, kFaults> since_;
+    state::SelfCheckFault fault_ = state::SelfCheckFault::none;
     std::string why_;
 };
 
@@ -58,11 +61,11 @@ private:
 // health, or get no clients if they have none yet. A check counts from its second skipped run in a row.
 class SkippedChecks {
 public:
-    // These two return true if trouble() may have changed.
+    // These two return true if failure() may have changed.
     bool on_skipped(const engine::Engine& engine, model::CheckId id, const std::string& reason);
     bool on_run(model::CheckId id);
     void forget_removed(const engine::Engine& engine);
-    [[nodiscard]] std::string trouble() const;  // "script check of 10.0.0.11:80: ..."; empty: all checks run
+    [[nodiscard]] std::string failure() const;  // "script check of 10.0.0.11:80: ..."; empty: all checks run
     // True if a service has no server for its clients, and one of its servers waits for such a check.
     [[nodiscard]] bool leave_service_unserved(const engine::Engine& engine) const;
 

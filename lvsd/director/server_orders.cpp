@@ -12,18 +12,26 @@
 namespace lvs::director {
 namespace {
 
-bool is_of_weight(const std::string& action) {
-    return action == "weight" || action == "reset-weight";
+using dbus::ServerAction;
+
+std::optional<ServerAction> action_of(const ServerOrder& order) {
+    return model::from_word<ServerAction>(order.action);
+}
+
+bool is_of_weight(std::optional<ServerAction> action) {
+    return action == ServerAction::weight || action == ServerAction::reset_weight;
 }
 
 bool is_end(const ServerOrder& order) {
-    return order.action == "enable" || order.action == "undrain" || order.action == "reset-weight";
+    const auto action = action_of(order);
+    return action == ServerAction::enable || action == ServerAction::undrain || action == ServerAction::reset_weight;
 }
 
 // If a slot has several orders, the highest rank wins.
 auto rank_of(const ServerOrder& order) {
-    constexpr std::array<std::string_view, 4> kActions{"weight", "drain", "maintenance", "disable"};
-    const auto* found = std::ranges::find(kActions, order.action);
+    constexpr std::array kActions{ServerAction::weight, ServerAction::drain, ServerAction::maintenance,
+                                  ServerAction::disable};
+    const auto* found = std::find(kActions.begin(), kActions.end(), action_of(order));
     return std::tuple(found == kActions.end() ? -1 : found - kActions.begin(), ~order.weight, order.id);
 }
 
@@ -135,7 +143,7 @@ void ServerOrders::restore(engine::OverrideMap& overrides, std::set<std::uint64_
 std::multimap<ServerOrders::Slot, ServerOrders::Order> ServerOrders::placed() const {
     std::multimap<Slot, Order> out;
     for (auto& item : replica_.overrides().all<ServerOrder>()) {
-        Slot slot{place_of(engine_, item.value), is_of_weight(item.value.action)};
+        Slot slot{place_of(engine_, item.value), is_of_weight(action_of(item.value))};
         out.emplace(std::move(slot), std::move(item));
     }
     return out;
@@ -153,16 +161,9 @@ std::map<ServerOrders::Slot, std::uint64_t> ServerOrders::in_engine() const {
 // A null `order` empties the slot. So does one with an action of a later version.
 void ServerOrders::set(Time now, const Slot& slot, const Order* order, std::uint64_t id) {
     OverrideRequest wanted;
-    if (order != nullptr) {
+    if (const auto action = order != nullptr ? action_of(order->value) : std::nullopt) {
         const auto& value = order->value;
-        const dbus::Command command{dbus::Command::Verb::server,
-                                    "",
-                                    value.action,
-                                    value.reason,
-                                    false,
-                                    value.weight,
-                                    value.timeout,
-                                    value.expires};
+        const dbus::OverrideServer command{"", *action, value.weight, value.reason, value.timeout, value.expires};
         wanted = override_request(order->added, command).value_or(wanted);
     }
     if (wanted.admin) wanted.admin->order = id;
@@ -171,8 +172,8 @@ void ServerOrders::set(Time now, const Slot& slot, const Order* order, std::uint
                 : engine_.set_admin(now, slot.first, wanted.admin, changes_);
 }
 
-void ServerOrders::give(Time now, const dbus::Command& command, const std::vector<engine::ServerId>& servers) {
-    const bool is_local = command.scope == dbus::Command::Scope::local;
+void ServerOrders::give(Time now, const dbus::OverrideServer& command, const std::vector<engine::ServerId>& servers) {
+    const bool is_local = command.is_local;
     const auto known = placed();
     for (const auto& server : servers) {
         const Slot slot{server, is_of_weight(command.action)};
@@ -181,7 +182,8 @@ void ServerOrders::give(Time now, const dbus::Command& command, const std::vecto
             {},
             now,
             {replica_.random(), ref_of(engine_, server, former == engine_.overrides().end() ? "" : former->second.host),
-             command.action, command.reason, command.weight, command.timeout, command.expires, replica_.name()},
+             std::string(to_string(command.action)), command.reason, command.weight, command.timeout, command.expires,
+             replica_.name()},
             nullptr};
         for (auto [each, end] = known.equal_range(slot); each != end; ++each) {
             order.value.replaces.push_back(each->second.value.id);

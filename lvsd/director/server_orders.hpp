@@ -35,7 +35,7 @@ struct ServerOrder {
     static constexpr cluster::Kind kKind = cluster::Kind::server_order;
     std::uint64_t id = 0;  // random; it stays when the item is written again for a new name of its server
     ServerRef target;
-    std::string action, reason;  // as in dbus::Command
+    std::string action, reason;  // the action is the name of a dbus::ServerAction, perhaps of a later version
     std::uint32_t weight = 0;
     Duration timeout{}, expires{};  // they count from the time at which the item was added
     std::string director;           // where it was given
@@ -70,7 +70,7 @@ public:
     // An override whose order is lost becomes a local one.
     void restore(engine::OverrideMap& overrides, std::set<std::uint64_t> passed_over);
     // Carries out a command that override_request() accepts.
-    void give(Time now, const dbus::Command& command, const std::vector<engine::ServerId>& servers);
+    void give(Time now, const dbus::OverrideServer& command, const std::vector<engine::ServerId>& servers);
     // Call it in every step. Returns the events of the orders of other directors.
     [[nodiscard]] std::vector<events::Event> update(Time now);
     // Call these around Engine::configure(). The items then follow their servers to new names.

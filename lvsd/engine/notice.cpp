@@ -14,11 +14,11 @@ namespace {
 
 // "a", "a and b", "a, b and 3 more".
 std::string enumerate(const std::vector<std::string>& names) {
-    constexpr std::size_t kMost = 3;
+    constexpr std::size_t kMax = 3;
     std::string out;
     for (std::size_t i = 0; i < names.size(); ++i) {
         const bool is_last = i + 1 == names.size();
-        if (i + 1 >= kMost && !is_last) return out + fmt::format(" and {} more", names.size() - i);
+        if (i + 1 >= kMax && !is_last) return out + fmt::format(" and {} more", names.size() - i);
         out += (i == 0 ? "" : is_last ? " and " : ", ") + names[i];
     }
     return out;
@@ -522,7 +522,7 @@ void add_notice(Plan& plan, const Engine& engine, const model::Config& next, con
                 const std::vector<Trial>& trials) {
     if (plan.empty()) return;
     Notice notice;
-    if (!plan.obstacle.empty()) notice.may("this director gives way to another ({})", plan.obstacle);
+    if (!plan.self_check_error.empty()) notice.may("this director gives way to another ({})", plan.self_check_error);
     add_routers(notice, plan);
     add_lost_sources(notice, plan, engine);
     add_settings(notice, plan);

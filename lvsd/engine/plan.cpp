@@ -161,7 +161,7 @@ Plan make_plan(Time now, const Engine& engine, const model::Config& next, const 
     out.before = preview.servers_before;
     out.unresolved = facts.unresolved;
     out.uncertified = facts.uncertified;
-    out.obstacle = facts.obstacle;
+    out.self_check_error = facts.self_check_error;
     plan_addresses(out, engine, next, facts.interfaces);
     add_notice(out, engine, next, preview, facts.trials);
     for (const auto& service : next.services)

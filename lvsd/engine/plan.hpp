@@ -48,7 +48,7 @@ struct Plan {
     std::size_t addresses_before = 0;      // virtual addresses that this director has as master
     std::vector<std::string> unresolved;   // host names without an address
     std::vector<std::string> uncertified;  // host names that lose their certificate; sorted
-    std::string obstacle;                  // why this director could not serve the new configuration
+    std::string self_check_error;          // why this director could not serve the new configuration
     std::vector<CheckWanted> new_checks;   // the checks that a trial can run
     std::vector<TrialSummary> trials;
     bool depends_on_trials = false;     // a working service or route has only servers with new checks afterwards
@@ -68,7 +68,7 @@ struct PlanFacts {
     std::vector<Trial> trials{};             // the results of Plan::new_checks
     std::vector<std::string> unresolved{};   // host names of the new configuration without an address
     std::vector<std::string> uncertified{};  // as in Plan
-    std::string obstacle{};                  // as in Plan
+    std::string self_check_error{};          // as in Plan
     std::span<const KindSpec> kinds{};       // the defaults of the checks
     bool is_stock = false;                   // the kernel's own IPVS module is loaded
     Audience reader = Audience::everybody;   // the plan hides the values that it may not see

@@ -30,14 +30,14 @@ struct Outcome {
     bool passes = false;
     bool ends = false;     // dropped, or translated by NAT: the module does not offload such a flow
     bool returns = false;  // the packet gets to the end of the chain
-    Culprit obstacle{}, translation{};
+    Culprit blocker{}, translation{};
 };
 
 Outcome united(Outcome a, const Outcome& b) {
     a.passes |= b.passes;
     a.ends |= b.ends;
     a.returns |= b.returns;
-    if (a.obstacle.rule == nullptr) a.obstacle = b.obstacle;
+    if (a.blocker.rule == nullptr) a.blocker = b.blocker;
     if (a.translation.rule == nullptr) a.translation = b.translation;
     return a;
 }
@@ -47,7 +47,7 @@ Outcome branch(Match match, const Outcome& taken, const Outcome& other, Culprit 
     auto out = united(taken, other);
     here.effect = "drop some packets of a connection and accept others";
     const bool differs = (taken.passes && other.ends) || (taken.ends && other.passes);
-    if (match == Match::by_packet && differs && out.obstacle.rule == nullptr) out.obstacle = here;
+    if (match == Match::by_packet && differs && out.blocker.rule == nullptr) out.blocker = here;
     return out;
 }
 
@@ -93,7 +93,7 @@ private:
         if (!decides && reading.effect.empty()) return next;
         auto out = decides ? branch(reading.rest, decision(reading, here, next, end), next, here) : next;
         // A flow that does not pass takes the whole stack, so that the rule sees all its packets.
-        if (!reading.effect.empty() && out.passes) out.obstacle = {here.chain, here.rule, reading.effect};
+        if (!reading.effect.empty() && out.passes) out.blocker = {here.chain, here.rule, reading.effect};
         return branch(reading.reach, out, next, here);
     }
 
@@ -119,7 +119,7 @@ private:
 
     static Outcome unknown(Culprit here, std::string_view name) {
         here.unknown = name;
-        return {.passes = true, .obstacle = here};
+        return {.passes = true, .blocker = here};
     }
 
     const Table& table_;
@@ -258,16 +258,16 @@ std::uint32_t states_of(const Path& path, Tracking tracking) {
 
 // ---- the judgement ----------------------------------------------------------------------------------------
 
-Culprit obstacle_in(const BaseChain& base, const Passage& passage) {
+Culprit blocker_in(const BaseChain& base, const Passage& passage) {
     const auto& chain = base.chain;
     if (!chain.is_nat)
         return chain.priority < passage.first || chain.priority > passage.last ? Culprit{}
-                                                                               : base.follow(passage.packet).obstacle;
+                                                                               : base.follow(passage.packet).blocker;
     // A chain for NAT sees the first packet of an entry. The module notices by itself which flows it translates.
     const bool sees_all = passage.hook == NF_INET_PRE_ROUTING && (passage.packet.states & kNew) != 0;
     if (!sees_all) return {};
     const auto outcome = base.follow(passage.packet);
-    return outcome.passes ? outcome.obstacle : outcome.translation;
+    return outcome.passes ? outcome.blocker : outcome.translation;
 }
 
 std::string describe(const BaseChain& base, const Culprit& culprit) {
@@ -282,7 +282,7 @@ Judgement judge_passage(const Ruleset& ruleset, const Passage& passage) {
     if (ruleset.legacy_nat.contains(passage.packet.family)) return {"iptables-legacy has the table nat"};
     Judgement out;
     for (const auto& base : chains_at(ruleset, passage.hook, passage.packet.family)) {
-        const auto culprit = obstacle_in(base, passage);
+        const auto culprit = blocker_in(base, passage);
         if (culprit.rule != nullptr) return {describe(base, culprit)};
         out.skips_counters |= base.table.is_iptables;
     }
@@ -295,7 +295,7 @@ Judgement judge_clients(const Ruleset& ruleset, Tracking tracking, const Path& p
         const Way way(path, states, least_port);
         for (const auto& passage : way.passages()) {
             merge(out, judge_passage(ruleset, passage));
-            if (!out.obstacle.empty()) return out;
+            if (!out.blocker.empty()) return out;
         }
         if (tracking.is_on || !ruleset.has_notrack) break;
     }
@@ -337,7 +337,7 @@ std::vector<Path> paths_of(const ipvs::Table& table, const ipvs::Owned& owned) {
 }
 
 void merge(Judgement& into, const Judgement& other) {
-    if (into.obstacle.empty()) into.obstacle = other.obstacle;
+    if (into.blocker.empty()) into.blocker = other.blocker;
     into.least_port = std::max(into.least_port, other.least_port);
     into.skips_counters |= other.skips_counters;
 }
@@ -351,7 +351,7 @@ Judgement judge(const Ruleset& ruleset, Tracking tracking, const Path& path) {
     Judgement out;
     for (const auto least_port : std::array<std::uint16_t, 3>{1, 1024, 32768}) {
         out = judge_clients(ruleset, tracking, path, least_port);
-        if (out.obstacle.empty()) break;
+        if (out.blocker.empty()) break;
     }
     return out;
 }

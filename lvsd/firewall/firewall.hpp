@@ -4,7 +4,7 @@
 // decides whether the established packets of a server may skip them on the fast path of our module.
 //
 // The module lets a flow skip the rules for a second after one of its packets has passed them. So a rule matters only if
-// a flow that the firewall accepts can reach it. Such a rule is an obstacle if it counts, limits, logs or changes the
+// a flow that the firewall accepts can reach it. Such a rule is a blocker if it counts, limits, logs or changes the
 // packet, if it can drop some packets of the flow and not others, or if lvsd does not know one of its expressions. A
 // match that lvsd cannot decide, such as the address of the client, may go either way.
 //
@@ -60,7 +60,7 @@ struct Path {
 [[nodiscard]] std::vector<Path> paths_of(const ipvs::Table& table, const ipvs::Owned& owned);
 
 struct Judgement {
-    std::string obstacle{};        // a sentence that names the rule; empty: the packets may skip the firewall
+    std::string blocker{};         // a sentence that names the rule; empty: the packets may skip the firewall
     std::uint16_t least_port = 1;  // this holds for clients with this port or a higher one
     bool skips_counters = false;   // the packets pass rules of iptables, whose counters will miss them
     friend bool operator==(const Judgement&, const Judgement&) = default;

@@ -14,7 +14,7 @@
 namespace lvs::firewall {
 namespace {
 
-constexpr std::size_t kMostElements = 4096;  // larger sets are lists of clients, which decide nothing here
+constexpr std::size_t kMaxElements = 4096;  // larger sets are lists of clients, which decide nothing here
 
 // Takes the first attribute off `rest`, and returns its type and its bytes.
 std::optional<std::pair<int, View>> take_attribute(View& rest) {
@@ -170,7 +170,7 @@ void Ruleset::add_rule(std::uint8_t family, const Attributes& message) {
 void add_elements(Set& set, const Attributes& message) {
     for (const auto& each : message.list(NFTA_SET_ELEM_LIST_ELEMENTS)) {
         note_expressions(set, each, NFTA_SET_ELEM_EXPR, NFTA_SET_ELEM_EXPRESSIONS);
-        if (set.elements.size() >= kMostElements && !set.has_verdicts) set.is_open = set.is_inexact = true;
+        if (set.elements.size() >= kMaxElements && !set.has_verdicts) set.is_open = set.is_inexact = true;
         if (set.is_open && !set.has_verdicts) {
             set.elements.clear();
             continue;

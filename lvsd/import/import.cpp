@@ -13,9 +13,9 @@ namespace {
 
 // Adds lvsd's own errors and warnings about the result, as remarks and as comments at the top.
 void add_complaints(const std::vector<config::Diagnostic>& diagnostics, Imported& out) {
-    constexpr std::size_t kMost = 20;
+    constexpr std::size_t kMax = 20;
     std::string head;
-    for (std::size_t i = 0; i < std::min(diagnostics.size(), kMost); ++i) {
+    for (std::size_t i = 0; i < std::min(diagnostics.size(), kMax); ++i) {
         const auto text = fmt::format("lvsd refuses the result: {}", diagnostics[i].message);
         out.remarks.push_back({"", 0, true, text});
         head += fmt::format("# LOOK: {}\n", text);

@@ -23,9 +23,9 @@ struct TableLine {
     bool has_match = false, has_server = false;
 };
 
-std::optional<std::int64_t> bounded(const std::string& text, std::int64_t least, std::int64_t most) {
+std::optional<std::int64_t> bounded(const std::string& text, std::int64_t least, std::int64_t max) {
     const auto number = parse_integer(text);
-    return number && *number >= least && *number <= most ? number : std::nullopt;
+    return number && *number >= least && *number <= max ? number : std::nullopt;
 }
 
 // These three read the option at word `at`, and move `at` to its argument. False: another option, or a wrong argument.

@@ -136,13 +136,13 @@ void read_global_block(const Statement& statement, bool is_late, Globals& out, c
 
 }  // namespace
 
-std::optional<std::int64_t> number_in(const Statement& statement, std::int64_t least, std::int64_t most,
+std::optional<std::int64_t> number_in(const Statement& statement, std::int64_t least, std::int64_t max,
                                       const Scope& scope, Digits digits) {
     if (!has_value(statement, scope)) return std::nullopt;
     const auto number = leading_number(statement.peek());
     const bool is_exact = parse_integer(statement.take()).has_value();
-    if (number < least || number > most || (!is_exact && digits == Digits::only)) {
-        scope.ignore(statement, fmt::format("expected a number from {} to {}", least, most));
+    if (number < least || number > max || (!is_exact && digits == Digits::only)) {
+        scope.ignore(statement, fmt::format("expected a number from {} to {}", least, max));
         return std::nullopt;
     }
     if (!is_exact) scope.warn(statement.place, fmt::format("keepalived 2.2 reads {} as {}", statement.text(), number));
@@ -150,17 +150,17 @@ std::optional<std::int64_t> number_in(const Statement& statement, std::int64_t l
 }
 
 // keepalived removes the point, pads the word with zeros and reads microseconds. A unit cuts the zeros off.
-std::optional<Duration> seconds_in(const Statement& statement, Duration least, Duration most, const Scope& scope) {
+std::optional<Duration> seconds_in(const Statement& statement, Duration least, Duration max, const Scope& scope) {
     if (!has_value(statement, scope)) return std::nullopt;
     auto word = statement.take();
     const auto exact = parse_seconds(word);
     std::erase(word, '.');
     const auto micros = leading_number(word);
     const auto time = exact.value_or(std::chrono::microseconds(micros));
-    if (time < least || time > most) {
-        scope.ignore(statement, most == Duration::max() ? "expected a positive number of seconds"
-                                                        : fmt::format("expected seconds without a unit, from {} to {}",
-                                                                      lvs::to_string(least), lvs::to_string(most)));
+    if (time < least || time > max) {
+        scope.ignore(statement, max == Duration::max() ? "expected a positive number of seconds"
+                                                       : fmt::format("expected seconds without a unit, from {} to {}",
+                                                                     lvs::to_string(least), lvs::to_string(max)));
         return std::nullopt;
     }
     if (!exact)

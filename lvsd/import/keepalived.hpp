@@ -53,9 +53,9 @@ void each_statement(const std::vector<Statement>& statements, Block block, const
 
 // For most keywords, keepalived reads the digits that a word begins with. For some it wants nothing but digits.
 enum class Digits : std::uint8_t { leading, only };
-[[nodiscard]] std::optional<std::int64_t> number_in(const Statement& statement, std::int64_t least, std::int64_t most,
+[[nodiscard]] std::optional<std::int64_t> number_in(const Statement& statement, std::int64_t least, std::int64_t max,
                                                     const Scope& scope, Digits digits = Digits::leading);
-[[nodiscard]] std::optional<Duration> seconds_in(const Statement& statement, Duration least, Duration most,
+[[nodiscard]] std::optional<Duration> seconds_in(const Statement& statement, Duration least, Duration max,
                                                  const Scope& scope);
 [[nodiscard]] std::optional<bool> bool_in(const Statement& statement, const Scope& scope);  // no argument: true
 // garp_master_delay and garp_master_refresh, within the limits of lvsd.
@@ -74,7 +74,7 @@ struct Entry {
 // Priority 0: the line has none.
 [[nodiscard]] std::optional<Entry<model::Rule>> rule_in(const Statement& line, const Scope& scope);
 
-inline constexpr std::size_t kMostAddresses = 4096;  // per service
+inline constexpr std::size_t kMaxAddresses = 4096;  // per service
 // "192.0.2.1", "192.0.2.1-10", "192.0.2.1-192.0.2.10", "192.0.2.0/29". Empty: no range, or too long a range.
 [[nodiscard]] std::vector<IpAddress> addresses_in(std::string_view text);
 

@@ -130,11 +130,11 @@ private:
         return {};
     }
 
-    [[nodiscard]] std::optional<std::int64_t> number(const Statement* line, std::int64_t most) const {
+    [[nodiscard]] std::optional<std::int64_t> number(const Statement* line, std::int64_t max) const {
         if (line == nullptr) return std::nullopt;
         line->take(0);
         const auto value = parse_integer(unquoted(line->take()));
-        if (value && *value >= 1) return scope_.fit(*value, 1, most, *line);
+        if (value && *value >= 1) return scope_.fit(*value, 1, max, *line);
         scope_.leave_out(*line, "expected a number above 0");
         return std::nullopt;
     }
@@ -305,7 +305,7 @@ private:
 
     // Takes "10.0.0.1->10.0.0.4:80 gate". All servers of a range have the same port, which is 0 if the line has none.
     [[nodiscard]] std::vector<model::RealServer> servers_in(const Statement& line) const {
-        constexpr std::uint32_t kMost = 4096;
+        constexpr std::uint32_t kMax = 4096;
         line.take(0);
         const auto& range = line.take();
         const auto arrow = range.find("->");
@@ -313,7 +313,7 @@ private:
         const auto last = arrow == std::string::npos ? first : endpoint_in(range.substr(arrow + 2));
         const bool is_range = first && last && first->address.is_v4() && last->address.is_v4() &&
                               first->address.v4() <= last->address.v4() &&
-                              last->address.v4() - first->address.v4() < kMost;
+                              last->address.v4() - first->address.v4() < kMax;
         if (!first || (arrow != std::string::npos && !is_range)) {
             scope_.at("servers").leave_out(line, "write its address as a number");
             return {};

@@ -544,10 +544,10 @@ Group read_server_group(const Statement& statement, const Scope& scope) {
         }
         const auto addresses = addresses_in(line.take(0));
         const auto port = port_in(line, 1);
-        if (addresses.empty() || !port || out.endpoints.size() + addresses.size() > kMostAddresses) {
+        if (addresses.empty() || !port || out.endpoints.size() + addresses.size() > kMaxAddresses) {
             scope.leave_out(line,
                             fmt::format("expected an address or a range, and a port; a group has at most {} addresses",
-                                        kMostAddresses));
+                                        kMaxAddresses));
             continue;
         }
         for (const auto& address : addresses)

@@ -122,7 +122,7 @@ std::vector<IpAddress> addresses_in(std::string_view text) {
     }
     if (!first || !last || first->family() != last->family() || *last < *first) return {};
     std::vector<IpAddress> out{*first};
-    while (out.back() != *last && out.size() < kMostAddresses)
+    while (out.back() != *last && out.size() < kMaxAddresses)
         out.push_back(next(out.back()));
     return out.back() == *last ? out : std::vector<IpAddress>();
 }

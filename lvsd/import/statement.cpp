@@ -76,15 +76,15 @@ void Scope::leave_out(const Statement& statement, std::string_view why) const {
     drop(statement, true, fmt::format("{} is left out: {}", statement.text(), why));
 }
 
-Duration Scope::fit(Duration value, Duration least, Duration most, const Statement& source) const {
-    const auto out = std::clamp(value, least, most);
+Duration Scope::fit(Duration value, Duration least, Duration max, const Statement& source) const {
+    const auto out = std::clamp(value, least, max);
     if (out != value)
         warn(source.place, fmt::format("{}: the limit of lvsd is {}", source.text(), lvs::to_string(out)));
     return out;
 }
 
-std::int64_t Scope::fit(std::int64_t value, std::int64_t least, std::int64_t most, const Statement& source) const {
-    const auto out = std::clamp(value, least, most);
+std::int64_t Scope::fit(std::int64_t value, std::int64_t least, std::int64_t max, const Statement& source) const {
+    const auto out = std::clamp(value, least, max);
     if (out != value) warn(source.place, fmt::format("{}: the limit of lvsd is {}", source.text(), out));
     return out;
 }

@@ -64,8 +64,8 @@ public:
     void leave_out(const Statement& statement, std::string_view why) const;  // a LOOK
 
     // Returns the nearest value within lvsd's limits, with a LOOK if that is another value.
-    [[nodiscard]] Duration fit(Duration value, Duration least, Duration most, const Statement& source) const;
-    [[nodiscard]] std::int64_t fit(std::int64_t value, std::int64_t least, std::int64_t most,
+    [[nodiscard]] Duration fit(Duration value, Duration least, Duration max, const Statement& source) const;
+    [[nodiscard]] std::int64_t fit(std::int64_t value, std::int64_t least, std::int64_t max,
                                    const Statement& source) const;
 
 private:

@@ -14,7 +14,7 @@ namespace {
 
 using model::TrackerKind;
 
-constexpr std::int64_t kMostTimes = 1000;  // rise and fall of a tracker
+constexpr std::int64_t kMaxTimes = 1000;  // rise and fall of a tracker
 
 std::string base_name(const std::string& path) {
     return path.substr(path.rfind('/') + 1);  // npos + 1 is 0
@@ -154,7 +154,7 @@ void Trackers::read_script(const Statement& statement, Known& known, const Scope
         return scope.fit(std::chrono::seconds(std::max<std::int64_t>(*number, 1)), {}, std::chrono::hours(1), s);
     };
     const auto times = [&](const Statement& s) {
-        return static_cast<std::uint32_t>(scope.fit(number_in(s, 1, 0x7fffffff, scope).value_or(1), 1, kMostTimes, s));
+        return static_cast<std::uint32_t>(scope.fit(number_in(s, 1, 0x7fffffff, scope).value_or(1), 1, kMaxTimes, s));
     };
     const Handlers handlers{
         {"script", [&](const Statement& s) { known.argv = program_in(s, scope).value_or(known.argv); }},

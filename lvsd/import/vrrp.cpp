@@ -151,7 +151,7 @@ private:
     // ---- addresses, routes, rules
 
     void settle_addresses(Instance& out) {
-        constexpr std::size_t kMostListed = 255;
+        constexpr std::size_t kMaxListed = 255;
         std::map<IpAddress, VirtualAddress> seen;
         for (auto* list : {&out.listed, &out.excluded})
             for (auto& entry : *list) {
@@ -164,7 +164,7 @@ private:
                                    fmt::format("{} is listed twice; the first counts", to_string(address.address)));
                 else if (address.address.family() != out.family.value_or(Family::ipv4))
                     companion_of(out, address.address.family()).addresses.push_back(address);
-                else if (list == &out.listed && out.router.addresses.size() < kMostListed)
+                else if (list == &out.listed && out.router.addresses.size() < kMaxListed)
                     out.router.addresses.push_back(address);
                 else
                     out.router.excluded.push_back(address);

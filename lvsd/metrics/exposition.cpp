@@ -21,10 +21,6 @@ std::string_view word(Type type) {
     return "unknown";
 }
 
-std::string family_word(lvs::Family family) {
-    return family == lvs::Family::ipv4 ? "ipv4" : "ipv6";
-}
-
 double seconds(Duration span) {
     return std::chrono::duration<double>(span).count();
 }
@@ -92,7 +88,7 @@ std::string peer_labels(const PeerRow& row) {
     return label("peer", row.peer.name);
 }
 std::string router_labels(const RouterRow& row) {
-    return label("router", row.router.name) + "," + label("family", family_word(row.instance.family));
+    return label("router", row.router.name) + "," + label("family", state::word(row.instance.family));
 }
 std::string service_labels(const ServiceRow& row) {
     return label("service", row.service.name);
@@ -194,8 +190,8 @@ struct Exposition::Impl {
 
     void fill() {
         daemon.add({*snapshot, stats}, no_labels);
-        for (const auto& peer : snapshot->cluster.peers)
-            peers.add({*snapshot, peer}, peer_labels);
+        for (const auto& peer : snapshot->cluster.directors)
+            if (peer.state != state::PeerState::unknown) peers.add({*snapshot, peer}, peer_labels);
         for (const auto& router : snapshot->routers)
             for (const auto& instance : router.instances)
                 routers.add({*snapshot, router, instance}, router_labels);

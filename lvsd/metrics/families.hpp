@@ -2,9 +2,14 @@
 //
 // The families of metrics as tables: name, type, help, and how a row of the state becomes samples. Private to
 // lvs_metrics.
+//
+// families.cpp lists only the metrics that are computed. A member of a row's object(), or of a struct in it, names its
+// metric in state/fields.hpp. It can be a number, a bool, a time, a duration, an enum (label `state`), NamedCounters
+// (label `reason`), or an optional one of these.
 #pragma once
 
 #include <concepts>
+#include <functional>
 #include <span>
 
 #include "lvsd/metrics/metrics.hpp"
@@ -42,41 +47,53 @@ private:
 [[nodiscard]] std::string label(std::string_view name, std::string_view value);  // escaped
 
 struct DaemonRow {
+    static constexpr std::string_view kPrefix = "lvsd_";
     const state::Snapshot& snapshot;
     const Stats& stats;
+    [[nodiscard]] const auto& object() const { return snapshot; }
 };
 struct PeerRow {
+    static constexpr std::string_view kPrefix = "lvsd_peer_";
     const state::Snapshot& snapshot;
     const state::Peer& peer;
+    [[nodiscard]] const auto& object() const { return peer; }
 };
 struct RouterRow {
+    static constexpr std::string_view kPrefix = "lvsd_vrrp_";
     const state::Snapshot& snapshot;
     const state::Router& router;
     const state::RouterInstance& instance;
+    [[nodiscard]] const auto& object() const { return instance; }
 };
 struct ServiceRow {
+    static constexpr std::string_view kPrefix = "lvsd_service_";
     const state::Snapshot& snapshot;
     const state::Service& service;
+    [[nodiscard]] const auto& object() const { return service; }
 };
 struct ServerRow {
+    static constexpr std::string_view kPrefix = "lvsd_server_";
     const state::Snapshot& snapshot;
     const state::Service& service;
     const state::Server& server;
+    [[nodiscard]] const auto& object() const { return server; }
 };
 struct CheckRow {
+    static constexpr std::string_view kPrefix = "lvsd_check_";
     const state::Snapshot& snapshot;
     const state::Service& service;
     const state::Server& server;
     const state::Check& check;
     std::size_t number;  // position among the server's checks, from 1: two may have the same kind and target
+    [[nodiscard]] const auto& object() const { return check; }
 };
 
 template <class Row>
 struct Family {
-    std::string_view name;  // without _total
+    std::string name;  // without _total
     Type type;
     std::string_view help;
-    void (*write)(Samples& out, const Row& row);
+    std::function<void(Samples& out, const Row& row)> write;
     bool is_server_traffic = false;  // left out unless state::Snapshot::server_traffic is set
 };
 

@@ -91,8 +91,9 @@ constexpr std::array kService{
     plain_key({.key = "family",
                .type = ValueType::choice,
                .choices = kIpFamilies,
-               .doc = "Only with `fwmark`: the address family of the marked packets. Default: \"ipv4\".",
-               .example = R"("ipv6")"}),
+               .doc = "Only with `fwmark`: the address family of the marked packets.",
+               .example = R"("ipv6")",
+               .otherwise = "\"ipv4\""}),
     only_where<VirtualService, has_address>(member<&VirtualService::protocol>(
         {.key = "protocol", .doc = "Only with `address`: the transport protocol.", .example = R"("udp")"})),
     member<&VirtualService::scheduler>(
@@ -134,11 +135,11 @@ constexpr std::array kService{
          .max = 16,
          .doc = "Only with `forward = \"fullnat\"`: the addresses that the servers see instead of the client's. Each "
                 "allows about 64000 connections to one server. Connections survive a failover if these are addresses "
-                "of the service's virtual router. Default: such an address on the network that leads to the server; "
-                "else, for a server behind a router, the address of the service; else the director's own address. "
-                "With the kernel's IPVS module no connection survives, and the default is always the director's own "
-                "address.",
-         .example = R"(["10.0.0.1", "10.0.0.5"])"}))),
+                "of the service's virtual router. With the kernel's IPVS module no connection survives, and the "
+                "default is always the director's own address.",
+         .example = R"(["10.0.0.1", "10.0.0.5"])",
+         .otherwise = "such an address on the network that leads to the server; else, for a server behind a router, "
+                      "the address of the service; else the director's own address"}))),
     brief(member<&VirtualService::proxy_protocol_in_kernel>(
         {.key = "proxy_protocol_in_kernel",
          .doc =
@@ -196,13 +197,13 @@ constexpr std::array kService{
              "gives to every rule with a target do not prevent it. `always`: whatever the rules do. `never`: all "
              "packets pass the IP layer.",
          .example = R"("always")"}),
-    member<&VirtualService::persistence>(
-        {.key = "persistence",
-         .min = kSecond,
-         .max = 31 * kDay,
-         .doc = "For this time all connections of a client go to the same server. Default: off.",
-         .example = R"("5m")",
-         .step = kSecond}),
+    member<&VirtualService::persistence>({.key = "persistence",
+                                          .min = kSecond,
+                                          .max = 31 * kDay,
+                                          .doc = "For this time all connections of a client go to the same server.",
+                                          .example = R"("5m")",
+                                          .step = kSecond,
+                                          .otherwise = "off"}),
     only_where<VirtualService, is_persistent>(
         inherited("the whole address, 32 or 128",
                   member<&VirtualService::persistence_prefix>(
@@ -210,8 +211,9 @@ constexpr std::array kService{
                        .min = 1,
                        .max = 128,
                        .doc = "Only with `persistence`: clients count as one client if this many leading bits of their "
-                              "addresses are equal. Default: the whole address, 32 or 128.",
-                       .example = "24"}))),
+                              "addresses are equal.",
+                       .example = "24",
+                       .otherwise = "the whole address, 32 or 128"}))),
     member<&VirtualService::persistence_engine>(
         {.key = "persistence_engine",
          .type = ValueType::choice,
@@ -237,10 +239,10 @@ constexpr std::array kService{
                                      .shown_to = Audience::everybody,
                                      .min = 1,
                                      .max = 64,
-                                     .doc = "Only with `active = \"master\"`: the virtual router to follow. Default: "
-                                            "the one that has the address of the service.",
+                                     .doc = "Only with `active = \"master\"`: the virtual router to follow.",
                                      .example = R"("web")",
-                                     .chars = "A-Za-z0-9._-"}),
+                                     .chars = "A-Za-z0-9._-",
+                                     .otherwise = "the one that has the address of the service"}),
     brief(member<&VirtualService::announce>(
         {.key = "announce",
          .doc = "Which servers must be up for a routing daemon to announce the addresses of the service: a `quorum`, "
@@ -344,9 +346,9 @@ constexpr std::array kService{
          .example = R"("10.0.0.99:80")"}),
     plain_key({.key = "added_servers",
                .type = ValueType::server_settings,
-               .doc = "The settings of servers that `lvsctl server add` adds while lvsd runs. Default: those of a "
-                      "server in `servers` that has only an address.",
-               .example = "{ weight = 2 }"}),
+               .doc = "The settings of servers that `lvsctl server add` adds while lvsd runs.",
+               .example = "{ weight = 2 }",
+               .otherwise = "those of a server in `servers` that has only an address"}),
 };
 
 constexpr std::array kServer{
@@ -380,9 +382,10 @@ constexpr std::array kServer{
          .min = 1,
          .max = kMaxName,
          .doc = "The value of `sticky_cookie` for this server. Set it to keep the sessions that another balancer has "
-                "begun. Default: a hash of the address.",
+                "begun.",
          .example = R"("a")",
-         .chars = kNameChars})),
+         .chars = kNameChars,
+         .otherwise = "a hash of the address"})),
     member<&RealServer::weight>(
         {.key = "weight",
          .min = 0,

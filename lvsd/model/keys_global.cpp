@@ -8,10 +8,10 @@ namespace {
 
 constexpr std::array<std::string_view, 30> kEvents{
     "start",           "stop",          "reload",        "reload-refused",      "vrrp-state",
-    "vrrp-trouble",    "service-state", "server-state",  "check-state",         "worker-lost",
+    "vrrp-problem",    "service-state", "server-state",  "check-state",         "worker-lost",
     "worker-ready",    "ipvs-applied",  "ipvs-failed",   "ipvs-drift",          "override-changed",
     "service-quorum",  "service-panic", "ipvs-setting",  "ipvs-full",           "peer-state",
-    "two-masters",     "peer-config",   "tracker-state", "director-unable",     "address-conflict",
+    "two-masters",     "peer-config",   "tracker-state", "self-check",          "address-conflict",
     "ipvs-taken-over", "announcement",  "caught-up",     "certificate-renewed", "certificate-failed"};
 
 constexpr std::array kGlobal{
@@ -166,8 +166,9 @@ constexpr std::array kMetrics{
          .max = kMaxSocketPath,
          .doc = "Where lvsd serves metrics for Prometheus, over HTTP at /metrics: an address with a port, or the "
                 "absolute path of a unix socket. For a scraper on another machine use an address that stays on this "
-                "director. Everybody who can connect can read the metrics. Default: off.",
-         .example = R"("127.0.0.1:9107")"})),
+                "director. Everybody who can connect can read the metrics.",
+         .example = R"("127.0.0.1:9107")",
+         .otherwise = "off"})),
     at_restart(member<&Metrics::server_traffic>(
         {.key = "server_traffic",
          .doc = "Whether the metrics and the D-Bus objects have the packets, bytes and connections of each real "

@@ -170,9 +170,9 @@ constexpr std::array kProxy{
          .doc = "With `routes`: how long a client's connection stays open without a request. In a service of IPVS: how "
                 "long a UDP flow or an established connection may be silent, in whole seconds. That needs lvsd's IPVS "
                 "module; with the kernel's, "
-                "it only frees the UDP ports of full NAT. Default: \"1m\" with `routes`; \"15s\" for UDP on port 53 or "
-                "123; else the timeouts of `ipvsadm --set`.",
-         .example = R"("5m")"}),
+                "it only frees the UDP ports of full NAT.",
+         .example = R"("5m")",
+         .otherwise = "\"1m\" with `routes`; \"15s\" for UDP on port 53 or 123; else the timeouts of `ipvsadm --set`"}),
     of_proxy<&ProxySettings::connect_timeout>(
         {.key = "connect_timeout",
          .min = kSecond,

@@ -25,20 +25,21 @@ constexpr Member of_action(KeySpec key) {
 }
 
 constexpr std::array kMatchRows{
-    brief(member<&HttpRoute::name>(
-        {.key = "name",
-         .shown_to = Audience::everybody,
-         .min = 1,
-         .max = kMaxName,
-         .doc = "The name of the route in screens and metrics. Default: its host, its path "
-                "and its other conditions. Routes that differ only in `header` or `query` get numbers.",
-         .example = R"("api")",
-         .chars = kNameChars})),
-    of_match<&RouteMatch::hosts>(one_or_more(
-        {.key = "host",
-         .shown_to = Audience::everybody,
-         .doc = "The host that the client names. `*.example.org` is every host below example.org. Default: any host.",
-         .example = R"(["example.org", "www.example.org"])"})),
+    brief(member<&HttpRoute::name>({.key = "name",
+                                    .shown_to = Audience::everybody,
+                                    .min = 1,
+                                    .max = kMaxName,
+                                    .doc = "The name of the route in screens and metrics. Routes that differ only in "
+                                           "`header` or `query` get numbers.",
+                                    .example = R"("api")",
+                                    .chars = kNameChars,
+                                    .otherwise = "its host, its path and its other conditions"})),
+    of_match<&RouteMatch::hosts>(
+        one_or_more({.key = "host",
+                     .shown_to = Audience::everybody,
+                     .doc = "The host that the client names. `*.example.org` is every host below example.org.",
+                     .example = R"(["example.org", "www.example.org"])",
+                     .otherwise = "any host"})),
     of_match<&RouteMatch::exact_host>(
         {.key = "exact_host",
          .doc = "The port and a final dot in the header Host count, as in HAProxy. `host` can then have a port.",
@@ -47,8 +48,9 @@ constexpr std::array kMatchRows{
         {.key = "path",
          .shown_to = Audience::everybody,
          .doc = "The path of the URL, after it was normalised. A path that ends with a slash is a prefix: it matches "
-                "every path below it. Any other path must match exactly. Default: any path.",
-         .example = R"("/api/")"})),
+                "every path below it. Any other path must match exactly.",
+         .example = R"("/api/")",
+         .otherwise = "any path"})),
     of_match<&RouteMatch::exact_paths>(
         one_or_more({.key = "path_exact",
                      .shown_to = Audience::everybody,
@@ -136,8 +138,9 @@ constexpr std::array kMatchRows{
          .min = 1,
          .max = 60000,
          .doc = "Only with `respond`: the text of the response. It is text/plain unless `set_response_headers` has a "
-                "Content-Type. Default: from status 400 on the error page, and otherwise nothing.",
-         .example = R"("User-agent: *\nDisallow: /\n")"}),
+                "Content-Type.",
+         .example = R"("User-agent: *\nDisallow: /\n")",
+         .otherwise = "from status 400 on the error page, and otherwise nothing"}),
     of_action<&RouteAction::webroot>(
         {.key = "webroot",
          .shown_to = Audience::everybody,
@@ -209,12 +212,14 @@ constexpr std::array kSettingRows{
          .max = 253,
          .doc =
              "Only with `server_tls`: the name that lvsd-proxy sends and that the certificate must have. `${host}` is "
-             "the host of the request. Default: the host name of the server, or else its address.",
-         .example = R"("app.internal.example.org")"})),
+             "the host of the request.",
+         .example = R"("app.internal.example.org")",
+         .otherwise = "the host name of the server, or else its address"})),
     brief(member<To..., &RouteSettings::tls, &ServerTls::ca>(
         {.key = "server_ca",
-         .doc = "Only with `server_tls`: a PEM file with the authorities of the servers. Default: those of the system.",
-         .example = R"("/etc/lvsd/servers-ca.pem")"})),
+         .doc = "Only with `server_tls`: a PEM file with the authorities of the servers.",
+         .example = R"("/etc/lvsd/servers-ca.pem")",
+         .otherwise = "those of the system"})),
     brief(member<To..., &RouteSettings::tls, &ServerTls::certificate>(
         {.key = "server_client_certificate",
          .doc = "Only with `server_tls`: a PEM file with the client certificate that lvsd-proxy shows to the servers, "
@@ -222,8 +227,9 @@ constexpr std::array kSettingRows{
          .example = R"("/etc/lvsd/director.pem")"})),
     brief(member<To..., &RouteSettings::tls, &ServerTls::key>(
         {.key = "server_client_key",
-         .doc = "A PEM file with the private key of `server_client_certificate`. Default: the key is in that file.",
-         .example = R"("/etc/lvsd/director.key")"})),
+         .doc = "A PEM file with the private key of `server_client_certificate`.",
+         .example = R"("/etc/lvsd/director.key")",
+         .otherwise = "the key is in that file"})),
 };
 
 // The pointers lead from a route or a service to its Rules.

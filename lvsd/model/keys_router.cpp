@@ -136,9 +136,10 @@ constexpr std::array kRouter{
          .min = 0,
          .max = 64,
          .doc = "Send adverts to these directors by unicast, and accept adverts only from them. The list can have "
-                "this director, too. Default: multicast.",
+                "this director, too.",
          .example = R"(["10.0.0.3", { address = "10.9.0.3", min_ttl = 250 }])",
-         .items = "peer"})),
+         .items = "peer",
+         .otherwise = "multicast"})),
     member<&VirtualRouter::password>({.key = "password",
                                       .min = 1,
                                       .max = 18,
@@ -186,14 +187,14 @@ constexpr std::array kRouter{
          .doc = "The absolute path of a program, and its arguments. It runs for events of this virtual router that are "
                 "in `events` of [notify], one after the other, in order.",
          .example = R"(["/usr/local/bin/router-changed"])"}),
-    local(member<&VirtualRouter::source4>(
-        {.key = "source4",
-         .doc = "The source address of IPv4 adverts. Default: the first IPv4 address of the interface.",
-         .example = R"("192.0.2.2")"})),
-    local(member<&VirtualRouter::source6>(
-        {.key = "source6",
-         .doc = "The source address of IPv6 adverts. Default: the link-local address of the interface.",
-         .example = R"("fe80::2")"})),
+    local(member<&VirtualRouter::source4>({.key = "source4",
+                                           .doc = "The source address of IPv4 adverts.",
+                                           .example = R"("192.0.2.2")",
+                                           .otherwise = "the first IPv4 address of the interface"})),
+    local(member<&VirtualRouter::source6>({.key = "source6",
+                                           .doc = "The source address of IPv6 adverts.",
+                                           .example = R"("fe80::2")",
+                                           .otherwise = "the link-local address of the interface"})),
 };
 
 constexpr std::array kAddress{
@@ -207,12 +208,12 @@ constexpr std::array kAddress{
          .shown_to = Audience::everybody,
          .min = 1,
          .max = 15,
-         .doc = "The interface that gets the address. Default: the interface of the router. While it does not exist, "
-                "is down or has no carrier, the router and its sync group have a priority below 10, so that another "
-                "director takes over if it can. With priority 255, or 8 or less, the router is in the FAULT state "
-                "instead.",
+         .doc = "The interface that gets the address. While it does not exist, is down or has no carrier, the router "
+                "and its sync group have a priority below 10, so that another director takes over if it can. With "
+                "priority 255, or 8 or less, the router is in the FAULT state instead.",
          .example = R"("eth1")",
-         .chars = kInterfaceChars}),
+         .chars = kInterfaceChars,
+         .otherwise = "the interface of the router"}),
     member<&VirtualAddress::label>(
         {.key = "label",
          .shown_to = Audience::everybody,
@@ -250,15 +251,14 @@ constexpr std::array kRoute{
                .doc = "The destination: an address, a prefix, or \"default\".",
                .example = R"("198.51.100.0/24")"}),
     member<&Route::via>({.key = "via", .doc = "The next hop.", .example = R"("192.0.2.1")"}),
-    member<&Route::device>(
-        {.key = "dev",
-         .shown_to = Audience::everybody,
-         .min = 1,
-         .max = 15,
-         .doc = "The interface. Default: the one that reaches `via`, or the interface of the router without `via`. "
-                "The router depends on it as on `dev` of an address.",
-         .example = R"("eth1")",
-         .chars = kInterfaceChars}),
+    member<&Route::device>({.key = "dev",
+                            .shown_to = Audience::everybody,
+                            .min = 1,
+                            .max = 15,
+                            .doc = "The interface. The router depends on it as on `dev` of an address.",
+                            .example = R"("eth1")",
+                            .chars = kInterfaceChars,
+                            .otherwise = "the one that reaches `via`, or the interface of the router without `via`"}),
     member<&Route::source>({.key = "src",
                             .doc = "The preferred source address of packets that this machine sends.",
                             .example = R"("192.0.2.10")"}),
@@ -316,8 +316,9 @@ constexpr std::array kRule{
     plain_key({.key = "family",
                .type = ValueType::choice,
                .choices = kIpFamilies,
-               .doc = "The address family. Only for rules without `from` and `to`. Default: \"ipv4\".",
-               .example = R"("ipv6")"}),
+               .doc = "The address family. Only for rules without `from` and `to`.",
+               .example = R"("ipv6")",
+               .otherwise = "\"ipv4\""}),
 };
 
 constexpr std::array kTrack{
@@ -460,9 +461,10 @@ constexpr std::array kCluster{
                             .min = 1,
                             .max = kMaxName,
                             .doc = "The name of this director, for [director.NAME], `preferred` and the status of the "
-                                   "others. Default: that of `lvsd --name`, or else the host name.",
+                                   "others.",
                             .example = R"("lb-a")",
-                            .chars = kNameChars}),
+                            .chars = kNameChars,
+                            .otherwise = "that of `lvsd --name`, or else the host name"}),
     local(member<&Cluster::peers>(
         {.key = "peers",
          .shown_to = Audience::everybody,
@@ -483,12 +485,12 @@ constexpr std::array kCluster{
          .shown_to = Audience::everybody,
          .min = 1,
          .max = 4096,
-         .doc =
-             "The absolute path of a file with a secret of at least 16 characters, the same on all directors: messages "
-             "without it are refused. It equals root on all directors. Make it with `openssl rand -hex 32`. Default: "
-             "the key of `lvsctl cluster init`, if there is one. Without a key, lvsd accepts messages only "
-             "from the networks of its virtual routers, as VRRP does. A reload reads the file again.",
-         .example = R"("/etc/lvsd/cluster.key")"})),
+         .doc = "The absolute path of a file with a secret of at least 16 characters, the same on all directors: "
+                "messages without it are refused. It equals root on all directors. Make it with `openssl rand -hex "
+                "32`. Without a key, lvsd accepts messages only from the networks of its virtual routers, as VRRP "
+                "does. A reload reads the file again.",
+         .example = R"("/etc/lvsd/cluster.key")",
+         .otherwise = "the key of `lvsctl cluster init`, if there is one"})),
 };
 
 constexpr std::array kSync{
@@ -507,16 +509,17 @@ constexpr std::array kSync{
          .max = 15,
          .doc = "The network interface that leads to the other directors. The connections are not encrypted, and "
                 "only lvsd's module authenticates them, so a network without clients is best. "
-                "Directors with [announce] and without virtual routers need this key, also to find each other. "
-                "Default: that of the virtual router with the lowest `vrid`.",
-         .example = R"("eth1")"})),
+                "Directors with [announce] and without virtual routers need this key, also to find each other.",
+         .example = R"("eth1")",
+         .otherwise = "that of the virtual router with the lowest `vrid`"})),
     member<&Sync::id>(
         {.key = "id",
          .min = 1,
          .max = 255,
          .doc = "A number that is the same on the directors of a cluster, and differs between clusters on one "
-                "network. Default: the lowest `vrid`, or else a number made from `table` of [announce].",
-         .example = "7"}),
+                "network.",
+         .example = "7",
+         .otherwise = "the lowest `vrid`, or else a number made from `table` of [announce]"}),
 };
 
 constexpr std::array kAnnounce{

@@ -14,7 +14,7 @@ bool has_nat_servers(const VirtualService& service) {
 }
 
 // Later requests of a bound connection would get past the rules. The address of a TLS client never changes.
-std::string_view obstacle_in(const VirtualService& service, const Rules& rules) {
+std::string_view blocker_in(const VirtualService& service, const Rules& rules) {
     if (!rules.rate_limit.rate.empty()) return "`rate_limit`";
     const bool is_per_request = !service.passes_tls() && &rules != &service.proxy.rules;
     return rules.filters_clients() && is_per_request ? "`allow` or `deny` in a route" : "";
@@ -28,7 +28,7 @@ bool decides_once(const VirtualService& service) {
                                                               : service.late_binding == LateBindingMode::on;
 }
 
-std::string_view late_obstacle(const VirtualService& service) {
+std::string_view late_binding_blocker(const VirtualService& service) {
     const auto has_limit = [](const RealServer& server) { return server.upper_threshold != 0; };
     if (!service.certificates.empty()) return "`certificates`";
     if (service.acme) return "`acme`";
@@ -41,9 +41,9 @@ std::string_view late_obstacle(const VirtualService& service) {
     if (service.proxy.max_client_connections != 0) return "`max_client_connections`";
     if (service.proxy.trusted_proxies.is_given()) return "`trusted_proxies`";
     if (service.persistence) return "`persistence`";
-    if (const auto key = obstacle_in(service, service.proxy.rules); !key.empty()) return key;
+    if (const auto key = blocker_in(service, service.proxy.rules); !key.empty()) return key;
     for (const auto& route : service.routes) {
-        if (const auto key = obstacle_in(service, route.rules); !key.empty()) return key;
+        if (const auto key = blocker_in(service, route.rules); !key.empty()) return key;
         if (route.action.respond >= 400) return "`respond`";
         if (route.scheduler.ends_with("lc")) return "a `scheduler` that counts connections";
     }
@@ -51,7 +51,7 @@ std::string_view late_obstacle(const VirtualService& service) {
 }
 
 bool may_bind_late(const VirtualService& service) {
-    return decides_once(service) && late_obstacle(service).empty();
+    return decides_once(service) && late_binding_blocker(service).empty();
 }
 
 bool is_likely_gateway(const Config& config, const VirtualService& service, std::span<const Prefix> own) {

@@ -235,7 +235,7 @@ struct Notify {
     std::vector<std::string> command;  // for every event of `events`
     std::vector<std::string> events{
         "start",        "stop",          "reload",           "reload-refused", "vrrp-state",
-        "vrrp-trouble", "service-state", "server-state",     "worker-lost",    "worker-ready",
+        "vrrp-problem", "service-state", "server-state",     "worker-lost",    "worker-ready",
         "ipvs-failed",  "ipvs-drift",    "override-changed", "service-quorum", "service-panic",
         "peer-state",   "two-masters",   "peer-config"};  // see etc/messages.md
     std::string user = "lvsd-notify";                     // nobody if absent

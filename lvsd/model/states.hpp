@@ -42,11 +42,22 @@ enum class PeerState : std::uint8_t {
     present,
     gone,     // silent for too long
     stopped,  // its lvsd has said goodbye
+    unknown,  // only in the status: a member without a report on the cluster link
 };
 inline constexpr std::array kPeerStates{Word{PeerState::present, "present"}, Word{PeerState::gone, "gone"},
-                                        Word{PeerState::stopped, "stopped"}};
+                                        Word{PeerState::stopped, "stopped"}, Word{PeerState::unknown, "unknown"}};
 constexpr auto& words(PeerState) {
     return kPeerStates;
+}
+
+// The faults of a machine that both `lvsd --check` and the running lvsd notice.
+enum class HostFault : std::uint8_t { none, missing_interface, unassigned_address, adverts_dropped, forwarding_off };
+inline constexpr std::array kHostFaults{
+    Word{HostFault::none, "none"}, Word{HostFault::missing_interface, "missing-interface"},
+    Word{HostFault::unassigned_address, "unassigned-address"}, Word{HostFault::adverts_dropped, "adverts-dropped"},
+    Word{HostFault::forwarding_off, "forwarding-off"}};
+constexpr auto& words(HostFault) {
+    return kHostFaults;
 }
 
 }  // namespace lvs::model

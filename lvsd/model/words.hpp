@@ -6,6 +6,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 
@@ -229,6 +230,14 @@ template <Worded E>
     for (const auto& word : words(value))
         if (word.value == value) return word.text;
     return "?";
+}
+
+// Absent: no value has this name.
+template <Worded E>
+[[nodiscard]] constexpr std::optional<E> from_word(std::string_view text) {
+    for (const auto& word : words(E{}))
+        if (word.text == text) return word.value;
+    return std::nullopt;
 }
 
 // The texts alone, in their order.

@@ -64,6 +64,11 @@ private:
         return firewall::dropping_chain(facts_.ruleset, packet);
     }
 
+    void add(model::HostFault fault, std::string text, std::string command = {}) {
+        add(std::move(text), std::move(command));
+        out_.back().host_fault = fault;
+    }
+
     void check_interfaces() {
         std::vector<std::string_view> known;
         for (const auto& [name, is_strict] : facts_.interfaces)
@@ -73,7 +78,8 @@ private:
             if (interface.empty() || facts_.interfaces.contains(interface) || !told.insert(interface).second) return;
             auto hint = config::suggest(interface, known, '"');
             if (hint.empty()) hint = "; while it is missing, this director cannot be master";
-            add(fmt::format("[virtual_router.{}]: this machine has no interface {} now{}", table, interface, hint));
+            add(model::HostFault::missing_interface,
+                fmt::format("[virtual_router.{}]: this machine has no interface {} now{}", table, interface, hint));
         };
         for (const auto& router : config_.routers) {
             check(router.name, router.interface);
@@ -91,10 +97,11 @@ private:
                     !at.address.is_unspecified())
                     ++missing.try_emplace(at.address, service.name, 0).first->second.second;
         for (const auto& [address, services] : missing)
-            add(fmt::format(
-                "[virtual_service.{}]: no virtual router and no interface has {}, so no client reaches {}; add "
-                "it to the `addresses` of a virtual router",
-                services.first, to_string(address), several("this service", services.second)));
+            add(model::HostFault::unassigned_address,
+                fmt::format(
+                    "[virtual_service.{}]: no virtual router and no interface has {}, so no client reaches {}; add "
+                    "it to the `addresses` of a virtual router",
+                    services.first, to_string(address), several("this service", services.second)));
         for (const auto& service : config_.services)
             for (const auto& source : service.source_addresses)
                 if (!holders_.contains(source) && !facts_.local.contains(source))
@@ -179,11 +186,11 @@ private:
             };
             const bool may_give_way = (config_.global.track_self_check && !config_.services.empty()) ||
                                       std::ranges::any_of(router.addresses, is_elsewhere);
-            if (may_give_way && router.priority.value() <= vrrp::kHandicapped)
+            if (may_give_way && router.priority.value() <= vrrp::kMaxPenalizedPriority)
                 add(fmt::format(
                     "[virtual_router.{0}] has priority {1}, but a master that cannot serve has up to {2}, so "
                     "this director may not take over from it; give every director a priority above {2}",
-                    router.name, router.priority.value(), vrrp::kHandicapped));
+                    router.name, router.priority.value(), vrrp::kMaxPenalizedPriority));
         }
     }
 
@@ -200,7 +207,8 @@ private:
                                                    .destination = is_unicast ? std::nullopt : group,
                                                    .interface = router.interface});
                 if (!chain || !told.insert(*chain).second) continue;
-                add(fmt::format("[virtual_router.{}]: the firewall drops adverts of other directors on {} (IP protocol "
+                add(model::HostFault::adverts_dropped,
+                    fmt::format("[virtual_router.{}]: the firewall drops adverts of other directors on {} (IP protocol "
                                 "112, chain {}), so both directors would be master",
                                 router.name, router.interface, *chain),
                     fmt::format("nft insert rule {} meta l4proto 112 accept", *chain));
@@ -410,7 +418,8 @@ private:
             const bool forwards = family == Family::ipv4 ? facts_.forwards4 : facts_.forwards6;
             if (forwards || service == config_.services.end()) continue;
             const auto* sysctl = family == Family::ipv4 ? "net.ipv4.ip_forward" : "net.ipv6.conf.all.forwarding";
-            add(fmt::format("[virtual_service.{}]: {} is 0, but this service uses NAT, so its clients get no response",
+            add(model::HostFault::forwarding_off,
+                fmt::format("[virtual_service.{}]: {} is 0, but this service uses NAT, so its clients get no response",
                             service->name, sysctl),
                 fmt::format("sysctl -w {}=1", sysctl));
         }
@@ -435,7 +444,7 @@ std::map<IpAddress, std::string> holders_of(const model::Config& config) {
 }
 
 std::string kube_proxy_flag(const model::Config& config) {
-    constexpr std::size_t kMost = 8;
+    constexpr std::size_t kMax = 8;
     bool uses_ipvs = false;
     std::set<IpAddress> addresses;
     for (const auto& service : config.services) {
@@ -447,8 +456,8 @@ std::string kube_proxy_flag(const model::Config& config) {
     if (!uses_ipvs) return {};
     std::vector<std::string> list;
     for (const auto& address : addresses)
-        if (list.size() < kMost) list.push_back(fmt::format("{}/{}", to_string(address), address.max_prefix_length()));
-    if (list.empty() || addresses.size() > kMost) list.emplace_back("...");  // a firewall mark has no address
+        if (list.size() < kMax) list.push_back(fmt::format("{}/{}", to_string(address), address.max_prefix_length()));
+    if (list.empty() || addresses.size() > kMax) list.emplace_back("...");  // a firewall mark has no address
     return fmt::format("--ipvs-exclude-cidrs={}", fmt::join(list, ","));
 }
 
@@ -457,30 +466,30 @@ std::vector<config::Diagnostic> host_warnings(const model::Config& config, const
     return Preflight(config, host_facts, path).run();
 }
 
-void UnheldAddresses::configure(const model::Config& config) {
+void UnassignedAddresses::configure(const model::Config& config) {
     const auto holders = holders_of(config);
     std::set<IpAddress> candidates;
     for (const auto& service : config.services)
         for (const auto& at : addresses_of(service))
             if (!holders.contains(at.address) && !at.address.is_unspecified()) candidates.insert(at.address);
-    std::erase_if(unheld_, [&candidates](const IpAddress& address) { return !candidates.contains(address); });
+    std::erase_if(unassigned_, [&candidates](const IpAddress& address) { return !candidates.contains(address); });
     candidates_.assign(candidates.begin(), candidates.end());
 }
 
-bool UnheldAddresses::poll(bool (*is_local)(const IpAddress&)) {
+bool UnassignedAddresses::poll(bool (*is_local)(const IpAddress&)) {
     constexpr std::size_t kAtOnce = 32;
     bool has_changed = false;
     for (std::size_t i = 0; i < std::min(kAtOnce, candidates_.size()); ++i) {
         const auto& address = candidates_[next_++ % candidates_.size()];
-        has_changed |= is_local(address) ? unheld_.erase(address) != 0 : unheld_.insert(address).second;
+        has_changed |= is_local(address) ? unassigned_.erase(address) != 0 : unassigned_.insert(address).second;
     }
-    return has_changed && unheld_.size() <= kAtOnce;
+    return has_changed && unassigned_.size() <= kAtOnce;
 }
 
-std::optional<IpAddress> UnheldAddresses::of(const model::VirtualService& service) const {
-    if (unheld_.empty()) return std::nullopt;
+std::optional<IpAddress> UnassignedAddresses::of(const model::VirtualService& service) const {
+    if (unassigned_.empty()) return std::nullopt;
     for (const auto& at : addresses_of(service))
-        if (unheld_.contains(at.address)) return at.address;
+        if (unassigned_.contains(at.address)) return at.address;
     return std::nullopt;
 }
 

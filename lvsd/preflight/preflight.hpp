@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Whether this machine lets a valid configuration work: its interfaces, its sysctls, its firewall. `lvsd --check` and
-// `lvsctl doctor` report the obstacles.
+// `lvsctl doctor` report the faults.
 #pragma once
 
 #include <map>
@@ -44,18 +44,18 @@ inline constexpr const char* kKubeProxyDevice = "kube-ipvs0";
                                                             const std::string& path);
 
 // Finds, while lvsd runs, the services with an address that no virtual router and no interface has. Pure.
-class UnheldAddresses {
+class UnassignedAddresses {
 public:
     void configure(const model::Config& config);
     // Checks the next batch of addresses, so the cost per call is bounded. Returns true if the result has changed and
-    // deserves a new snapshot. With many unheld addresses it returns false, to avoid a snapshot every second.
+    // deserves a new snapshot. With many unassigned addresses it returns false, to avoid a snapshot every second.
     bool poll(bool (*is_local)(const IpAddress&));
     [[nodiscard]] std::optional<IpAddress> of(const model::VirtualService& service) const;
 
 private:
     std::vector<IpAddress> candidates_;  // no virtual router has them; sorted
     std::size_t next_ = 0;
-    std::set<IpAddress> unheld_;
+    std::set<IpAddress> unassigned_;
 };
 
 }  // namespace lvs::preflight

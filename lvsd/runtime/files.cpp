@@ -64,8 +64,8 @@ Fd open_without_waiting(const std::string& path) {
     return Fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY));
 }
 
-std::string beginning_of(const Fd& file, std::size_t most) {
-    std::string out(most, '\0');
+std::string beginning_of(const Fd& file, std::size_t max) {
+    std::string out(max, '\0');
     const auto size = ::read(file.get(), out.data(), out.size());
     out.resize(size > 0 ? static_cast<std::size_t>(size) : 0);
     return out;

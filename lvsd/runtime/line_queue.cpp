@@ -18,7 +18,7 @@ LineQueue::LineQueue(std::function<void(Line)> take, std::function<Line(std::siz
 
 void LineQueue::add(Line line) {
     const std::lock_guard lock(mutex_);
-    if (lines_.size() >= kMost) {
+    if (lines_.size() >= kMax) {
         ++lost_;
         return;
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // A queue of log lines for a receiver that can block. A thread of its own writes the lines, so add() never waits. If
-// kMost lines wait, further ones are dropped and counted, and a line with their number follows when there is room. The
+// kMax lines wait, further ones are dropped and counted, and a line with their number follows when there is room. The
 // thread never ends; flush() waits for the last lines at the end of the process. Part of lvs_runtime.
 #pragma once
 
@@ -19,7 +19,7 @@ namespace lvs {
 class LineQueue {
 public:
     using Line = std::vector<std::string>;  // its fields, "NAME=value"
-    static constexpr std::size_t kMost = 4096;
+    static constexpr std::size_t kMax = 4096;
 
     // `take` writes a line and may block. `lost` makes the line that reports the number of dropped lines.
     LineQueue(std::function<void(Line)> take, std::function<Line(std::size_t)> lost);

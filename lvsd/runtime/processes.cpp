@@ -14,9 +14,9 @@ namespace {
 
 constexpr std::size_t kLongestName = 15;  // the kernel cuts the name of a process
 
-std::optional<std::string> beginning_of(const std::string& path, std::size_t most) {
+std::optional<std::string> beginning_of(const std::string& path, std::size_t max) {
     const Fd file = open_without_waiting(path);
-    return file ? std::optional(lvs::beginning_of(file, most)) : std::nullopt;
+    return file ? std::optional(lvs::beginning_of(file, max)) : std::nullopt;
 }
 
 std::string first_argument(const std::string& folder) {

@@ -57,8 +57,8 @@ void use_journal_log();
 [[nodiscard]] Result<std::string> read_file(const std::string& path);
 // Opens a file for reading. It never waits, whatever kind of file it is.
 [[nodiscard]] Fd open_without_waiting(const std::string& path);
-// At most `most` bytes, by one read. Empty after an error.
-[[nodiscard]] std::string beginning_of(const Fd& file, std::size_t most);
+// At most `max` bytes, by one read. Empty after an error.
+[[nodiscard]] std::string beginning_of(const Fd& file, std::size_t max);
 // Makes the creation, renaming or removal of this file outlive a loss of power, if its file system can.
 void sync_directory_of(const std::string& path);
 // Writes a sibling file, syncs it, renames it over `path`, syncs the directory. A full disk leaves the old content.

@@ -164,9 +164,9 @@ void Supervisor::start() {
     }
     wait_for_input();
     wait_for_end();
-    heard_ = monotonic_now();
+    last_seen_ = monotonic_now();
     worked_before_ = {};
-    is_heard_since_ = false;
+    has_new_message_ = false;
     arm_watchdog();
 }
 
@@ -292,9 +292,9 @@ void Supervisor::on_watchdog(Time due) {
     drain();
     if (generation != generation_) return;
     const auto now = monotonic_now();
-    if (now - due > std::chrono::seconds(1)) heard_ = now;
-    if (std::exchange(is_heard_since_, false)) worked_before_ = work_of(pid_).time;
-    const auto silence = now - heard_;
+    if (now - due > std::chrono::seconds(1)) last_seen_ = now;
+    if (std::exchange(has_new_message_, false)) worked_before_ = work_of(pid_).time;
+    const auto silence = now - last_seen_;
     if (silence < timeout_ || (silence < kMaxTimeout && is_starved(silence))) return arm_watchdog();
     const auto reason = fmt::format("the {} has been silent for {}", program_.name, lvs::to_string(timeout_));
     const bool worked_long = now - spawned_ > 100 * timeout_;
@@ -322,8 +322,8 @@ void Supervisor::drain() {
     int count = 0;
     while (count < kMessagesPerTurn && receive_one() && generation == generation_)
         ++count;
-    if (count > 0) heard_ = monotonic_now();
-    is_heard_since_ = is_heard_since_ || count > 0;
+    if (count > 0) last_seen_ = monotonic_now();
+    has_new_message_ = has_new_message_ || count > 0;
 }
 
 // Returns false if there is nothing more to read now, or if the message caused the loss of the worker.

@@ -108,10 +108,10 @@ private:
     pid_t pid_ = 0;
     std::vector<pid_t> dying_;  // killed and not yet reaped
     Time spawned_{};
-    Time heard_{};                 // the last message, or the start
-    Duration timeout_;             // how long the current process may be silent
-    Duration worked_before_{};     // its CPU time at the first watchdog tick after `heard_`
-    bool is_heard_since_ = false;  // a message has arrived since the last watchdog tick
+    Time last_seen_{};              // the last message, or the start
+    Duration timeout_;              // how long the current process may be silent
+    Duration worked_before_{};      // its CPU time at the first watchdog tick after `last_seen_`
+    bool has_new_message_ = false;  // a message has arrived since the last watchdog tick
     unsigned early_deaths_ = 0;
     bool ready_ = false;
     bool waiting_for_room_ = false;

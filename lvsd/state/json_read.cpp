@@ -4,7 +4,6 @@
 #include <limits>
 
 #include "lvsd/state/fields.hpp"
-#include "lvsd/state/names.hpp"
 
 namespace lvs::state {
 namespace {
@@ -17,7 +16,7 @@ public:
     Reader(const json::object& object, std::string& error) : object_(object), error_(error) {}
 
     template <class T>
-    void operator()(std::string_view name, T& member) {  // the visitor of fields.hpp
+    void operator()(std::string_view name, T& member, const FieldOptions& = {}) {  // the visitor of fields.hpp
         if (!error_.empty()) return;
         const auto* found = object_.if_contains(json::string_view(name.data(), name.size()));
         if (found != nullptr && !read(*found, member) && error_.empty())
@@ -80,10 +79,16 @@ private:
     bool read(const json::value& from, Duration& to) {
         std::int64_t microseconds = 0;
         if (!integer(from, microseconds)) return false;
-        constexpr auto kMost = std::numeric_limits<std::int64_t>::max() / 1000;
-        if (microseconds > kMost || microseconds < -kMost) return false;
+        constexpr auto kMax = std::numeric_limits<std::int64_t>::max() / 1000;
+        if (microseconds > kMax || microseconds < -kMax) return false;
         to = std::chrono::microseconds(microseconds);
         return true;
+    }
+    bool read(const json::value& from, Family& to) {
+        std::string text;
+        if (!read(from, text)) return false;
+        to = text == word(Family::ipv6) ? Family::ipv6 : Family::ipv4;
+        return text == word(to);
     }
     bool read(const json::value& from, IpAddress& to) { return parsed(from, to, IpAddress::parse); }
     bool read(const json::value& from, Prefix& to) { return parsed(from, to, parse_prefix); }

@@ -6,7 +6,6 @@
 #include <iterator>
 
 #include "lvsd/state/fields.hpp"
-#include "lvsd/state/names.hpp"
 
 namespace lvs::state {
 namespace {
@@ -16,7 +15,7 @@ public:
     explicit Writer(std::string& out) : out_(out) {}
 
     template <class T>
-    void operator()(std::string_view name, const T& member) {  // the visitor of fields.hpp
+    void operator()(std::string_view name, const T& member, const FieldOptions& = {}) {  // the visitor of fields.hpp
         separate();
         text(name);
         out_ += ':';
@@ -137,6 +136,9 @@ std::string to_json(const Check& check) {
 }
 std::string to_json(const std::vector<Certificate>& certificates) {
     return written(certificates);
+}
+std::string to_json(const std::vector<Member>& members) {
+    return written(members);
 }
 std::string json_text(std::string_view text) {
     return written(std::string(text));

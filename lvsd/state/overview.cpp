@@ -14,31 +14,32 @@ bool is_selected(const Service& service, const std::string& pattern) {
     const auto fits = [&pattern](const std::string& text) {
         return text == pattern || ::fnmatch(pattern.c_str(), text.c_str(), 0) == 0;
     };
-    return pattern.empty() || fits(service.name) || (service.address && fits(to_string(*service.address)));
+    const auto has_address = [&fits](const Endpoint& address) { return fits(to_string(address)); };
+    return pattern.empty() || fits(service.name) || std::ranges::any_of(service.addresses, has_address);
 }
 
 // Greater comes first.
-std::pair<std::uint64_t, std::uint64_t> rank_of(const Service& service, Order order) {
+std::pair<std::uint64_t, std::uint64_t> rank_of(const Service& service, SortOrder order) {
     const auto& traffic = service.traffic;
-    if (order == Order::trouble) return {static_cast<std::uint64_t>(service.state), traffic.connection_rate};
-    if (order == Order::bytes) return {traffic.in_byte_rate + traffic.out_byte_rate, traffic.connection_rate};
+    if (order == SortOrder::health) return {static_cast<std::uint64_t>(service.state), traffic.connection_rate};
+    if (order == SortOrder::bytes) return {traffic.in_byte_rate + traffic.out_byte_rate, traffic.connection_rate};
     return {traffic.connection_rate, service.active_connections};
 }
 
 }  // namespace
 
-std::string_view to_string(Order value) {
-    switch (value) {
-        case Order::trouble:
-            return "trouble";
-        case Order::connections:
-            return "connections";
-        case Order::bytes:
-            return "bytes";
-        case Order::name:
-            return "name";
-    }
-    return {};
+std::vector<Peer> Cluster::peers() const {
+    auto out = directors;
+    std::erase_if(out, [](const Peer& each) { return each.state == PeerState::unknown; });
+    return out;
+}
+
+std::vector<Member> Cluster::members() const {
+    std::vector<Member> out;
+    for (const auto& each : directors)
+        if (each.member) out.push_back(*each.member);
+    std::ranges::sort(out, {}, &Member::name);
+    return out;
 }
 
 Snapshot with_secrets(Snapshot snapshot) {
@@ -60,7 +61,7 @@ Overview overview_of(const Snapshot& snapshot, const Selection& selection) {
     // Equal services keep the order of the configuration, so that rows do not jump.
     std::partial_sort(found.begin(), found.begin() + static_cast<std::ptrdiff_t>(end), found.end(),
                       [order = selection.order](const Service* a, const Service* b) {
-                          if (order == Order::name) return a->name < b->name;
+                          if (order == SortOrder::name) return a->name < b->name;
                           return std::pair(rank_of(*b, order), a) < std::pair(rank_of(*a, order), b);
                       });
     Overview out{{snapshot.taken, snapshot.daemon, snapshot.cluster, snapshot.routers, {}}, found.size()};
@@ -74,7 +75,7 @@ Overview overview_of(const Snapshot& snapshot, const Selection& selection) {
     return out;
 }
 
-void sum_up(Snapshot& snapshot, const Troubles& troubles) {
+void sum_up(Snapshot& snapshot, const Problems& problems) {
     Totals sum;
     for (const auto& service : snapshot.services) {
         sum.services += service.is_leaving ? 0 : 1;
@@ -91,7 +92,7 @@ void sum_up(Snapshot& snapshot, const Troubles& troubles) {
             sum.overrides += server.overrides.size();
     }
     snapshot.daemon.totals = sum;
-    snapshot.daemon.alerts = alerts_of(snapshot, troubles);
+    snapshot.daemon.alerts = alerts_of(snapshot, problems);
 }
 
 }  // namespace lvs::state

@@ -8,9 +8,11 @@
 // shared_ptr<const Snapshot>. Nobody changes it afterwards, so readers need no lock. It uses only types from base and
 // model, so D-Bus, lvsctl and the metrics, which show it, depend on no other part.
 //
-// fields.hpp lists the fields once; to_json() and parse_json() are made from that list, and
-// parse_json(to_json(s)) is s again with times cut to microseconds. lvsd/dbus/api.md describes every field,
-// unit and enum value.
+// fields.hpp lists the fields once. The JSON, the D-Bus properties and the plain metrics are made from that list.
+// parse_json(to_json(s)) is s again with times cut to microseconds. lvsd/dbus/api.md describes every field.
+//
+// Reasons, errors and summaries are sentences for people. Code may test whether one is empty, but never reads it: a fact
+// that code needs is a member of its own.
 //
 // Pure: no clock, no I/O. Times are wall-clock times, given by main. Time zero means "never".
 #pragma once
@@ -27,8 +29,14 @@
 #include "lvsd/model/proxy.hpp"
 #include "lvsd/model/route_match.hpp"
 #include "lvsd/model/states.hpp"
+#include "lvsd/state/alert_kinds.hpp"
 
 namespace lvs::state {
+
+using model::from_word;
+using model::HostFault;
+using model::to_string;
+using model::Word;
 
 struct WallClock {  // deliberately without now(), like Clock
     using duration = std::chrono::nanoseconds;
@@ -44,12 +52,17 @@ using NamedCounters = std::vector<std::pair<std::string, std::uint64_t>>;
 
 // ---- the daemon -------------------------------------------------------------------------------------------
 
-enum class WorkerState : std::uint8_t {
-    off,       // no checks configured, no worker needed
+enum class CheckerState : std::uint8_t {
+    off,       // no checks configured, no process needed
     starting,  // started, has not reported yet
     running,
     lost,  // died and will be restarted; servers keep their last known health
 };
+inline constexpr std::array kCheckerStates{Word{CheckerState::off, "off"}, Word{CheckerState::starting, "starting"},
+                                           Word{CheckerState::running, "running"}, Word{CheckerState::lost, "lost"}};
+constexpr auto& words(CheckerState) {
+    return kCheckerStates;
+}
 
 struct ConfigStatus {
     std::string path;
@@ -63,21 +76,21 @@ struct ConfigStatus {
     friend bool operator==(const ConfigStatus&, const ConfigStatus&) = default;
 };
 
-struct WorkerStatus {
-    WorkerState state = WorkerState::off;
+struct Checker {
+    CheckerState state = CheckerState::off;
     WallTime since;
-    std::uint32_t pid = 0;         // pid of the first worker; 0 = not running
+    std::uint32_t pid = 0;         // pid of the first process; 0 = not running
     std::uint64_t restarts = 0;    // since lvsd started
     std::uint32_t configured = 0;  // how many processes share the checks
     std::uint32_t running = 0;     // how many of them run
     std::uint64_t memory = 0;      // bytes they use, together
-    friend bool operator==(const WorkerStatus&, const WorkerStatus&) = default;
+    friend bool operator==(const Checker&, const Checker&) = default;
 };
 
 // The limit on connections, as our kernel module reports it. All 0 with the stock module.
 struct LimitStatus {
     std::uint64_t connections = 0;  // now, persistence templates included
-    std::uint64_t most = 0;         // net.ipv4.vs.conn_max
+    std::uint64_t max = 0;          // net.ipv4.vs.conn_max
     std::uint64_t refused = 0;      // new connections without room or memory, since the network namespace began
     std::uint64_t displaced = 0;    // old connections removed to make room for new ones
     std::uint64_t delayed = 0;      // SYNs that clients had to send again, in a flood
@@ -116,12 +129,13 @@ struct VrrpStatus {
 
 // Something that needs an operator. Every screen shows the same ones; alerts.hpp finds them.
 struct Alert {
-    std::string what;
-    std::string evidence;
-    std::string command;     // fixes the problem, or shows details if a person must decide
-    std::string kind{};      // a word for programs: "two-masters"
-    bool is_urgent = false;  // clients notice it, or would after a failover or restart
-    WallTime since{};        // zero: not known
+    std::string summary;
+    std::string detail;
+    std::string command;  // fixes the problem, or shows details if a person must decide
+    AlertKind kind{};
+    bool is_urgent = false;                      // the severity of its kind
+    WallTime since{};                            // zero: not known
+    HostFault possible_cause = HostFault::none;  // explains the alert, if `lvsd --check` finds it
     friend bool operator==(const Alert&, const Alert&) = default;
 };
 
@@ -135,14 +149,25 @@ struct Totals {  // sums over all services
     friend bool operator==(const Totals&, const Totals&) = default;
 };
 
+// The first part of the self-check that fails. `interface`: a virtual address cannot be put on its interface.
+enum class SelfCheckFault : std::uint8_t { none, ipvs, checks, forwarding, proxy, interface };
+inline constexpr std::array kSelfCheckFaults{
+    Word{SelfCheckFault::none, "none"},     Word{SelfCheckFault::ipvs, "ipvs"},
+    Word{SelfCheckFault::checks, "checks"}, Word{SelfCheckFault::forwarding, "forwarding"},
+    Word{SelfCheckFault::proxy, "proxy"},   Word{SelfCheckFault::interface, "interface"}};
+constexpr auto& words(SelfCheckFault) {
+    return kSelfCheckFaults;
+}
+
 struct Daemon {
     std::string version;
     std::string hostname;
     std::uint32_t pid = 0;
     WallTime started;
-    std::string unable;  // why this director cannot balance traffic; empty: it can, or has no services
+    SelfCheckFault self_check_fault = SelfCheckFault::none;
+    std::string self_check_error;  // why this director cannot balance traffic; empty: it can, or has no services
     ConfigStatus config;
-    WorkerStatus worker;
+    Checker checker;
     IpvsStatus ipvs;
     VrrpStatus vrrp;
     Totals totals;
@@ -159,9 +184,33 @@ enum class RouterState : std::uint8_t {
     initialize,  // started, no usable interface or address yet
     backup,
     master,
-    waiting,  // cannot be master: its interface or a tracker is down
+    fault,    // cannot be master: its interface or a tracker is down
     stopped,  // shut down
 };
+inline constexpr std::array kRouterStates{Word{RouterState::initialize, "initialize"},
+                                          Word{RouterState::backup, "backup"}, Word{RouterState::master, "master"},
+                                          Word{RouterState::fault, "fault"}, Word{RouterState::stopped, "stopped"}};
+constexpr auto& words(RouterState) {
+    return kRouterStates;
+}
+
+enum class RouterFault : std::uint8_t {
+    none,
+    interface,        // its interface does not exist
+    link,             // its interface is down
+    address,          // its interface has no address to send from
+    virtual_address,  // the kernel refuses one
+    tracker,          // a tracker, or the interface of an address or a route, is down
+};
+inline constexpr std::array kRouterFaults{Word{RouterFault::none, "none"},
+                                          Word{RouterFault::interface, "interface"},
+                                          Word{RouterFault::link, "link"},
+                                          Word{RouterFault::address, "address"},
+                                          Word{RouterFault::virtual_address, "virtual-address"},
+                                          Word{RouterFault::tracker, "tracker"}};
+constexpr auto& words(RouterFault) {
+    return kRouterFaults;
+}
 
 struct RouterTracker {  // something a router depends on
     std::string name;
@@ -174,7 +223,7 @@ struct RouterTracker {  // something a router depends on
 struct RouterPeer {  // another director's router with the same VRID
     IpAddress address;
     std::uint32_t priority = 0;  // from its last advert; 0: it stopped
-    WallTime heard;
+    WallTime last_seen;
     friend bool operator==(const RouterPeer&, const RouterPeer&) = default;
 };
 
@@ -182,8 +231,9 @@ struct RouterPeer {  // another director's router with the same VRID
 struct RouterInstance {
     Family family = Family::ipv4;
     RouterState state = RouterState::initialize;
-    std::string reason;       // why it is in this state, for programs: "master-down"
-    std::string explanation;  // and for people: "took over: 192.0.2.3 was silent for 330 ms"
+    RouterFault fault = RouterFault::none;  // the cause of the state `fault`
+    std::string reason;                     // why it is in this state, in short: "master-down"
+    std::string explanation;                // and as a sentence: "took over: 192.0.2.3 was silent for 330 ms"
     WallTime since;
     std::uint32_t priority = 0;            // configured
     std::uint32_t effective_priority = 0;  // the priority in the adverts now
@@ -195,14 +245,16 @@ struct RouterInstance {
     std::uint64_t adverts_sent = 0;
     std::uint64_t adverts_received = 0;  // valid ones
     bool held = false;                   // by the operator: not master until released
-    bool yields = false;                 // since a failover by the operator: does not preempt
+    bool preempt_suspended = false;      // since a failover by the operator: does not preempt
     std::vector<RouterTracker> trackers;
     std::vector<RouterPeer> peers;
-    std::uint64_t late_adverts = 0;  // our adverts that were more than 5 ms late
-    Duration worst_lateness{};       // the longest delay of one of our adverts
-    std::uint64_t stalls = 0;        // times it ran so late that it listened for another master before sending
-    std::uint64_t contests = 0;      // adverts received as master from a second master with a lower priority
-    NamedCounters ignored;           // received and not used, by reason: "checksum", "ttl", ...
+    std::uint64_t late_adverts = 0;      // our adverts that were more than 5 ms late
+    Duration worst_lateness{};           // the longest delay of one of our adverts
+    std::uint64_t stalls = 0;            // times it ran so late that it listened for another master before sending
+    std::uint64_t master_conflicts = 0;  // adverts received as master from a second master with a lower priority
+    NamedCounters ignored;               // received and not used, by reason: "checksum", "ttl", ...
+    // It became master without a valid advert, although adverts have arrived. Not in the JSON.
+    bool ignores_all_adverts = false;
     friend bool operator==(const RouterInstance&, const RouterInstance&) = default;
 };
 
@@ -218,38 +270,12 @@ struct Router {
 
 using model::PeerState;
 
-struct PeerWay {  // an address at which a director is heard
+struct PeerPath {  // an address from which messages of a director arrive
     IpAddress address;
     std::string interface;  // ours
-    WallTime heard;
+    WallTime last_seen;
     bool is_mutual = false;  // both directors currently hear each other at this address
-    friend bool operator==(const PeerWay&, const PeerWay&) = default;
-};
-
-struct Peer {  // another director of this cluster, as it reports itself on the cluster link
-    std::string name;
-    PeerState state = PeerState::present;
-    WallTime since;  // the last change of `state`
-    WallTime heard;
-    std::string summary;  // "lb-b backup, ready, same configuration"
-    std::string version;
-    std::uint32_t routers = 0;
-    std::uint32_t masters = 0;  // routers of which it is master
-    bool ready = false;         // to take over
-    std::string obstacle;       // why it is not ready
-    std::uint32_t servers_up = 0;
-    std::uint32_t servers_total = 0;
-    bool same_config = true;
-    Duration config_newer{};                   // how much later its files were changed than ours; negative: earlier
-    std::string difference;                    // "weight of www differs"; empty: none, or not found yet
-    std::vector<std::string> contested;        // names of our routers of which both are master
-    std::string alert;                         // the first of its alerts that only it can see; empty: none
-    Duration clock_ahead{};                    // how far its clock is ahead of ours, in whole seconds; negative: behind
-    std::optional<std::uint64_t> connections;  // its active ones; absent: it does not synchronise them
-    std::vector<PeerWay> ways;
-    std::string membership, announces;  // as in Cluster
-    bool same_tables = true;            // the known Maglev tables of its announced services equal ours
-    friend bool operator==(const Peer&, const Peer&) = default;
+    friend bool operator==(const PeerPath&, const PeerPath&) = default;
 };
 
 struct Member {  // another director with the key, as the replication link knows it
@@ -260,6 +286,34 @@ struct Member {  // another director with the key, as the replication link knows
     friend bool operator==(const Member&, const Member&) = default;
 };
 
+struct Peer {  // another director; all but `member` is its report on the cluster link
+    std::string name;
+    PeerState state = PeerState::present;
+    WallTime since;  // the last change of `state`
+    WallTime last_seen;
+    std::string summary;  // "lb-b backup, ready, same configuration"
+    std::string version;
+    std::uint32_t routers = 0;
+    std::uint32_t masters = 0;     // routers of which it is master
+    bool ready = false;            // to take over
+    std::string not_ready_reason;  // empty: it is ready
+    std::uint32_t servers_up = 0;
+    std::uint32_t servers_total = 0;
+    bool same_config = true;
+    Duration config_newer{};                   // how much later its files were changed than ours; negative: earlier
+    std::string difference;                    // "weight of www differs"; empty: none, or not found yet
+    std::vector<std::string> contested;        // names of our routers of which both are master
+    std::string alert;                         // the first of its alerts that only it can see; empty: none
+    Duration clock_ahead{};                    // how far its clock is ahead of ours, in whole seconds; negative: behind
+    std::optional<std::uint64_t> connections;  // its active ones; absent: it does not synchronise them
+    std::vector<PeerPath> paths;
+    std::string membership, announces;  // as in Cluster
+    bool same_tables = true;            // the known Maglev tables of its announced services equal ours
+    std::optional<Member> member{};     // absent: the replication link does not know it
+    std::uint64_t id = 0;               // the same on both links; not in the JSON
+    friend bool operator==(const Peer&, const Peer&) = default;
+};
+
 struct Revision {  // a configuration in this director's history
     std::uint32_t number = 0;
     WallTime applied;
@@ -267,24 +321,24 @@ struct Revision {  // a configuration in this director's history
     std::string summary;
     bool is_local = false;  // it was for this director alone
     bool is_current = false;
-    WallTime lapses;  // lvsd goes back then, or has done so; zero: it needs no confirmation, or has it
+    WallTime confirm_deadline;  // lvsd goes back then, or has done so; zero: it needs no confirmation, or has it
     friend bool operator==(const Revision&, const Revision&) = default;
 };
 
 struct Cluster {
-    std::string name;                   // this director's name, as the others show it
-    bool channel = false;               // it is on
-    bool authenticated = false;         // with a key
-    std::vector<std::string> warnings;  // sentences: two masters, another configuration, another key
-    std::vector<Peer> peers;
-    NamedCounters ignored;  // messages on the channel that were not used, by reason
+    std::string name;             // this director's name, as the others show it
+    bool channel = false;         // it is on
+    bool authenticated = false;   // with a key
+    std::vector<Peer> directors;  // the others
+    NamedCounters ignored;        // messages on the channel that were not used, by reason
     // Among active directors: "starting", "joined", "leaving" or "left". Empty without [announce].
     std::string membership;
-    std::string membership_reason;  // while leaving and after: "no traffic for 1s"
-    std::string announces;          // "192.0.2.10, 192.0.2.11 (low preference)", "nothing"
-    bool replicates = false;        // the replication link is on
-    std::vector<Member> members;
-    std::vector<Revision> history;  // the oldest first
+    std::string membership_reason;                      // while leaving and after: "no traffic for 1s"
+    std::string announces;                              // "192.0.2.10, 192.0.2.11 (low preference)", "nothing"
+    bool replicates = false;                            // the replication link is on
+    std::vector<Revision> history;                      // the oldest first
+    [[nodiscard]] std::vector<Peer> peers() const;      // the directors with a report on the cluster link
+    [[nodiscard]] std::vector<Member> members() const;  // sorted by name
     friend bool operator==(const Cluster&, const Cluster&) = default;
 };
 
@@ -292,6 +346,11 @@ struct Cluster {
 
 // model::Health, with the word that JSON and D-Bus have for a check without a result.
 enum class CheckState : std::uint8_t { starting, up, down };
+inline constexpr std::array kCheckStates{Word{CheckState::starting, "starting"}, Word{CheckState::up, "up"},
+                                         Word{CheckState::down, "down"}};
+constexpr auto& words(CheckState) {
+    return kCheckStates;
+}
 
 struct CheckChange {  // a change of a check's state, or of the weight that it requests
     WallTime at;
@@ -330,6 +389,12 @@ struct Traffic {  // from the kernel or lvsd-proxy: cumulative, and current rate
 };
 
 enum class OverrideKind : std::uint8_t { disabled, draining, maintenance, weight };
+inline constexpr std::array kOverrideKinds{
+    Word{OverrideKind::disabled, "disabled"}, Word{OverrideKind::draining, "draining"},
+    Word{OverrideKind::maintenance, "maintenance"}, Word{OverrideKind::weight, "weight"}};
+constexpr auto& words(OverrideKind) {
+    return kOverrideKinds;
+}
 
 struct Override {  // an operator's override for a server
     OverrideKind kind = OverrideKind::disabled;
@@ -381,10 +446,10 @@ struct Server {
     std::uint32_t inactive_connections = 0;
     std::uint32_t upper_threshold = 0, lower_threshold = 0;  // in the kernel; as in model::RealServer
     Traffic traffic;
-    std::uint64_t unanswered = 0;     // with NAT: new connections since its last packet through this director
-    std::uint64_t no_port = 0;        // with full NAT: connections that were refused for lack of a source port
-    WallTime last_no_port{};          // when lvsd last saw `no_port` grow
-    std::vector<Override> overrides;  // at most one that takes it out, and one of its weight
+    std::uint64_t unanswered = 0;             // with NAT: new connections since its last packet through this director
+    std::uint64_t source_port_exhausted = 0;  // with full NAT: connections that were refused for lack of a source port
+    WallTime last_source_port_exhausted{};    // when lvsd last saw `source_port_exhausted` grow
+    std::vector<Override> overrides;          // at most one that takes it out, and one of its weight
     std::vector<Check> checks;
     bool is_added = false;                // at run time; the configuration file does not have it
     bool is_primary = false;              // it tells a check that it is the only server to take writes; not in the JSON
@@ -400,18 +465,18 @@ using model::ServiceState;
 
 struct FastPath {                          // the fast path of our kernel module
     std::optional<std::uint32_t> percent;  // the share of recent packets on the fast path; absent: no packets
-    std::string obstacle;                  // why it is not used; empty: it can be
+    std::string blocker;                   // why it is not used; empty: it can be
     bool skips_counters = false;           // the counters of iptables miss the packets on it
     friend bool operator==(const FastPath&, const FastPath&) = default;
 };
 
-struct Guard {  // the rules of a service or a route that can refuse a client, as the configuration has them
+struct Access {  // the rules of a service or a route that can refuse a client, as the configuration has them
     std::vector<std::string> allow{}, deny{};
     std::string rate_limit{};
     bool needs_client_certificate = false;
-    friend bool operator==(const Guard&, const Guard&) = default;
+    friend bool operator==(const Access&, const Access&) = default;
 };
-[[nodiscard]] inline Guard guard_of(const model::Rules& rules) {
+[[nodiscard]] inline Access access_of(const model::Rules& rules) {
     return {rules.allow.written, rules.deny.written, rules.rate_limit.rate, rules.needs_client_certificate};
 }
 
@@ -424,14 +489,14 @@ struct RouteSecrets {  // the values for which HttpRoute has kHidden
 struct HttpRoute {
     std::string name;        // unique in its service
     std::string host, path;  // the first ones of the configuration; `host` is also its `sni`
-    std::string action;      // "http", "tls" (passed through), "redirect", "respond", "folder"
+    std::string action;      // "http", "tls" (passed through), "redirect", "respond", "webroot"
     std::string sticky_cookie{};
     std::vector<Endpoint> servers{};
     std::vector<Endpoint> standby{};  // these `servers` get requests only from other routes
     NamedCounters requests{};         // by the class of their status: "2xx", or "none"
     Histogram duration{};             // not in the JSON
     model::RouteMatch match{};        // its clients are only in Networks::written
-    Guard guard{};
+    Access access{};
     std::string scheduler{}, redirect{}, rewrite{};  // these and the following are as in the configuration
     bool strips_prefix = false;
     std::uint16_t respond = 0;
@@ -443,13 +508,77 @@ struct HttpRoute {
 inline constexpr std::size_t kRecentRates = 30;  // with kRateStep: the last minute
 inline constexpr Duration kRateStep = std::chrono::seconds(2);
 
+// How a service is served: by IPVS, or by lvsd-proxy as TCP, by routes for the name in TLS, or by routes for HTTP.
+enum class ServiceMode : std::uint8_t { ipvs, tcp, tls, http };
+inline constexpr std::array kServiceModes{Word{ServiceMode::ipvs, "ipvs"}, Word{ServiceMode::tcp, "tcp"},
+                                          Word{ServiceMode::tls, "tls"}, Word{ServiceMode::http, "http"}};
+constexpr auto& words(ServiceMode) {
+    return kServiceModes;
+}
+
+enum class LateBindingBlocker : std::uint8_t {
+    none,
+    setting,
+    no_module,
+    old_module,
+    early_demux,
+    forwarding_off,
+    conntrack,
+    no_return_path
+};
+inline constexpr std::array kLateBindingBlockers{Word{LateBindingBlocker::none, "none"},
+                                                 Word{LateBindingBlocker::setting, "setting"},
+                                                 Word{LateBindingBlocker::no_module, "no-module"},
+                                                 Word{LateBindingBlocker::old_module, "old-module"},
+                                                 Word{LateBindingBlocker::early_demux, "early-demux"},
+                                                 Word{LateBindingBlocker::forwarding_off, "forwarding-off"},
+                                                 Word{LateBindingBlocker::conntrack, "conntrack"},
+                                                 Word{LateBindingBlocker::no_return_path, "no-return-path"}};
+constexpr auto& words(LateBindingBlocker) {
+    return kLateBindingBlockers;
+}
+
+struct LateBindingStatus {
+    bool is_used = false;
+    LateBindingBlocker blocker = LateBindingBlocker::none;
+    std::string summary{};  // "used", or "not used, " and why
+    friend bool operator==(const LateBindingStatus&, const LateBindingStatus&) = default;
+};
+
+// The part that replaces the client's address: lvsd's IPVS module, nftables beside the kernel's module, or lvsd-proxy.
+enum class FullNatMethod : std::uint8_t { ipvs, nftables, proxy };
+inline constexpr std::array kFullNatMethods{
+    Word{FullNatMethod::ipvs, "ipvs"}, Word{FullNatMethod::nftables, "nftables"}, Word{FullNatMethod::proxy, "proxy"}};
+constexpr auto& words(FullNatMethod) {
+    return kFullNatMethods;
+}
+
+enum class FullNatLimit : std::uint8_t { fixed_source, master_only, stock_module, shared_source, no_one_packet };
+inline constexpr std::array kFullNatLimits{
+    Word{FullNatLimit::fixed_source, "fixed-source"}, Word{FullNatLimit::master_only, "master-only"},
+    Word{FullNatLimit::stock_module, "stock-module"}, Word{FullNatLimit::shared_source, "shared-source"},
+    Word{FullNatLimit::no_one_packet, "no-one-packet"}};
+constexpr auto& words(FullNatLimit) {
+    return kFullNatLimits;
+}
+
+struct FullNatStatus {
+    FullNatMethod method = FullNatMethod::ipvs;
+    std::vector<IpAddress> sources{};
+    std::vector<FullNatLimit> limits{};
+    bool survives_failover = true;  // its connections do
+    std::string summary{};          // "from 10.0.0.1", and the limits
+    friend bool operator==(const FullNatStatus&, const FullNatStatus&) = default;
+};
+
 struct Service {
     std::string name;                 // unique
-    std::optional<Endpoint> address;  // absent = matched by firewall mark
+    std::vector<Endpoint> addresses;  // empty = matched by firewall mark
     std::uint32_t fwmark = 0;         // 0 = matched by address
     Family family = Family::ipv4;
-    std::string protocol;   // "tcp", "udp", "sctp"; empty with a firewall mark
-    std::string scheduler;  // "routes": lvsd-proxy serves it
+    std::string protocol;  // "tcp", "udp", "sctp"; empty with a firewall mark
+    ServiceMode mode = ServiceMode::ipvs;
+    std::string scheduler;  // a route can have its own
     std::string forward;    // default of its servers
     ServiceState state = ServiceState::down;
     std::string reason;
@@ -459,20 +588,25 @@ struct Service {
     std::uint64_t active_connections = 0;
     std::uint64_t inactive_connections = 0;
     Traffic traffic;
-    std::vector<std::uint64_t> recent_rates;  // new connections per second, the oldest first; empty: all are 0
-    std::optional<FastPath> fast_path;        // absent: not served by our kernel module
-    std::optional<IpAddress> unheld;          // an address of it that no virtual router and no interface has
-    std::string announced;                    // "announced", "withdrawn", ...; empty without `announce`
-    std::optional<std::uint32_t> maglev;      // the checksum of its table; absent: not mh of our kernel module
-    std::string late_binding;                 // "used", or "not used, " and why; empty: not asked for
-    std::string full_nat;                     // "from 10.0.0.1", and its limits; empty: not used
-    bool is_leaving = false;                  // a reload has removed it, and its servers drain
+    std::vector<std::uint64_t> recent_rates;        // new connections per second, the oldest first; empty: all are 0
+    std::optional<FastPath> fast_path;              // absent: not served by our kernel module
+    std::optional<IpAddress> unassigned_address;    // an address of it that no virtual router and no interface has
+    std::string announced;                          // "announced", "withdrawn", ...; empty without `announce`
+    std::optional<std::uint32_t> maglev;            // the checksum of its table; absent: not mh of our kernel module
+    std::optional<LateBindingStatus> late_binding;  // absent: not asked for
+    std::optional<FullNatStatus> full_nat;          // absent: not used
+    bool is_leaving = false;                        // a reload has removed it, and its servers drain
     bool is_active = true;  // false: it exists only on the master, which this director is not; not in the JSON
     std::vector<HttpRoute> routes;
     bool merges_slashes = true;
     std::vector<std::string> trusted_proxies{};
-    Guard guard{};
+    Access access{};
     std::vector<Server> servers;
+    [[nodiscard]] bool has_routes() const { return mode == ServiceMode::tls || mode == ServiceMode::http; }
+    [[nodiscard]] std::optional<Endpoint> first_address() const {
+        if (addresses.empty()) return std::nullopt;
+        return addresses.front();
+    }
     friend bool operator==(const Service&, const Service&) = default;
 };
 
@@ -504,10 +638,16 @@ struct Snapshot {
 [[nodiscard]] Snapshot with_secrets(Snapshot snapshot);
 
 // One screen of the state. Its size does not depend on the number of services.
-enum class Order : std::uint8_t { trouble, connections, bytes, name };  // the worst or the busiest first
+enum class SortOrder : std::uint8_t { health, connections, bytes, name };  // the worst or the busiest first
+inline constexpr std::array kSortOrders{Word{SortOrder::health, "health"}, Word{SortOrder::connections, "connections"},
+                                        Word{SortOrder::bytes, "bytes"}, Word{SortOrder::name, "name"}};
+constexpr auto& words(SortOrder) {
+    return kSortOrders;
+}
+
 struct Selection {
     std::string pattern;  // a shell pattern for the name or the address of a service; empty: all
-    Order order = Order::trouble;
+    SortOrder order = SortOrder::health;
     std::uint32_t first = 0, count = 0;
     bool with_servers = false;
     friend bool operator==(const Selection&, const Selection&) = default;
@@ -521,12 +661,14 @@ struct Overview : Snapshot {                              // `services` has the 
 // The text that follows the name of a director: "announces 192.0.2.10", "has left".
 [[nodiscard]] std::string membership_text(std::string_view membership, std::string_view announces);
 
-[[nodiscard]] std::string_view to_string(Order value);
-[[nodiscard]] std::string_view to_string(WorkerState value);
-[[nodiscard]] std::string_view to_string(RouterState value);
-[[nodiscard]] std::string_view to_string(CheckState value);
-[[nodiscard]] std::string_view to_string(OverrideKind value);
-using model::to_string;
+// The name in JSON, on D-Bus and in labels. to_string(Family) of lvs_base gives the name for people.
+[[nodiscard]] inline std::string_view word(Family family) {
+    return family == Family::ipv4 ? "ipv4" : "ipv6";
+}
+template <model::Worded E>
+[[nodiscard]] std::string_view word(E value) {
+    return to_string(value);
+}
 
 // One JSON object on one line. Invalid UTF-8 bytes become U+FFFD. Times are whole microseconds, so they never exceed
 // 2^53.
@@ -538,6 +680,7 @@ using model::to_string;
 [[nodiscard]] std::string to_json(const RouterInstance& instance);
 [[nodiscard]] std::string to_json(const Check& check);
 [[nodiscard]] std::string to_json(const std::vector<Certificate>& certificates);
+[[nodiscard]] std::string to_json(const std::vector<Member>& members);
 // A text as a JSON string, with its quotes.
 [[nodiscard]] std::string json_text(std::string_view text);
 

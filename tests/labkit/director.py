@@ -124,7 +124,7 @@ class Director:
 
     def evidence(self, kind: str) -> str:
         """The evidence of all alerts of that kind."""
-        return "\n".join(each["evidence"] for each in self.status().get("daemon", {}).get("concerns", []) if each["kind"] == kind)
+        return "\n".join(each["detail"] for each in self.status().get("daemon", {}).get("alerts", []) if each["kind"] == kind)
 
     def wait_routers(self, state: str, timeout: float = 20) -> None:
         wait_for(lambda: set(self.routers().values()) == {state}, timeout, f"all routers of {self.node.name} are {state}")
@@ -180,7 +180,7 @@ class Member(Director):
         return [each["name"] for each in self.json("cluster")["members"] if each["connected"]]
 
     def alerts(self) -> list[str]:
-        return [f"{each['kind']}: {each['what']}" for each in self.status()["daemon"]["concerns"]]
+        return [f"{each['kind']}: {each['summary']}" for each in self.status()["daemon"]["alerts"]]
 
 
 def make_members(nodes, config: str) -> list[Member]:

@@ -39,7 +39,7 @@ def lvsctl_of(director) -> tuple:
 
 def _alerts(lvsctl) -> list:
     done = lvsctl("status", "--json")
-    return json.loads(done.stdout)["daemon"]["concerns"] if done.returncode == 0 else [done.stderr]
+    return json.loads(done.stdout)["daemon"]["alerts"] if done.returncode == 0 else [done.stderr]
 
 
 def _wait_until_empty(what: str, ask) -> None:

@@ -305,7 +305,7 @@ class Operator:
         for unit in running:
             found = {entry for entry in unit.weights() if not entry[0].endswith(":9")}
             assert found == wanted, f"{unit.name} has {found - wanted} and lacks {wanted - found}"
-            alerts = json.loads(unit.lvsctl("status --json"))["daemon"]["concerns"] if running == self.units else []
+            alerts = json.loads(unit.lvsctl("status --json"))["daemon"]["alerts"] if running == self.units else []
             assert {alert["kind"] for alert in alerts} <= self.true_alerts, alerts
         held = {unit: self.held_by(unit) for unit in running}
         holders = [unit for unit in running if held[unit]]

@@ -185,7 +185,7 @@ def test_the_first_run_makes_a_pair(site):
         assert (director.root / "etc/lvsd/lvsd.toml").read_text() == FILES["lvsd.toml"]
         assert (director.root / "var/lib/lvsd/cluster.key").stat().st_mode & 0o777 == 0o600
         assert director.run("systemctl", "is-enabled", "lvsd") == "enabled\n"
-        assert [member["connected"] for member in status(director)["cluster"]["members"]] == [True]
+        assert [each["member"] and each["member"]["connected"] for each in status(director)["cluster"]["directors"]] == [True]
         wait_for(lambda: server_states(director) == ["up", "up"], 30, "both servers are up")
 
 

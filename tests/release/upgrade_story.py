@@ -126,8 +126,8 @@ class Machine:
 
     def is_in_order(self) -> bool:
         status = self.status()
-        peers = [(peer["state"], peer["ready"], peer["same_config"]) for peer in status["cluster"]["peers"]]
-        return peers == [("present", True, True)] and not any(alert["is_urgent"] for alert in status["daemon"]["concerns"])
+        peers = [(peer["state"], peer["ready"], peer["same_config"]) for peer in status["cluster"]["directors"]]
+        return peers == [("present", True, True)] and not any(alert["urgent"] for alert in status["daemon"]["alerts"])
 
     def overrides(self) -> set:
         return {(service["name"], server["address"], each["kind"], each["weight"])

@@ -119,7 +119,7 @@ void Model::receive_in_backup(Time now, const Advert& advert, const IpAddress& f
     const bool lower = advert.priority < priority_;
     if (!lower) lower_since_.reset();
     const int before = followed_ && followed_->first == from ? followed_->second : 0;
-    const bool relieves = advert.priority < 9 && priority_ >= 9 && (before >= 9 || config_.expects_handicaps);
+    const bool relieves = advert.priority < 9 && priority_ >= 9 && (before >= 9 || config_.expects_penalties);
     if (relieves || (lower && !leaves_lower_alone(now))) {
         if (before < (relieves ? 1 : priority_)) return;
         if (takeover_at_) takeover_at_ = std::min(*takeover_at_, now + skew());
@@ -136,8 +136,8 @@ void Model::receive_in_backup(Time now, const Advert& advert, const IpAddress& f
 
 void Model::receive_in_master(const Advert& advert, const IpAddress& from) {
     must_answer_ = advert.priority == 0;
-    const bool yields = advert.priority > priority_ || (advert.priority == priority_ && from > address_);
-    if (advert.priority != 0 && yields) must_be_ = State::backup;
+    const bool is_outranked = advert.priority > priority_ || (advert.priority == priority_ && from > address_);
+    if (advert.priority != 0 && is_outranked) must_be_ = State::backup;
 }
 
 std::string Model::check(Time now, const Machine& machine, State before, const Effects& effects) {

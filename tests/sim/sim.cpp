@@ -72,7 +72,7 @@ Node Simulation::make_node(std::size_t host, std::size_t segment, const Config& 
     else if (mixed_intervals_ && random_.chance(50))
         node.config.interval = kIntervals[speed_ + 1];
     node.config.preempt = !random_.chance(25);
-    node.config.expects_handicaps = random_.chance(50);
+    node.config.expects_penalties = random_.chance(50);
     if (random_.chance(20)) node.config.preempt_delay = common.interval * random_.between(1, 10);
     if (random_.chance(20)) node.config.startup_delay = common.interval * random_.between(1, 10);
     node.drift_ppm = random_.between(-3000, 3000);
@@ -213,8 +213,9 @@ std::string Simulation::master_of(std::size_t segment, Version version, std::siz
     if (master == nullptr) return "no master";
     host = master->host;
     for (const auto& node : nodes_) {
-        const bool relieves = node.config.expects_handicaps && node.machine->priority().value() > kHandicapped &&
-                              master->machine->priority().value() <= kHandicapped;
+        const bool relieves = node.config.expects_penalties &&
+                              node.machine->priority().value() > kMaxPenalizedPriority &&
+                              master->machine->priority().value() <= kMaxPenalizedPriority;
         const bool wants = node.config.preempt || relieves || node.machine->priority().value() == kOwner;
         const bool rival = here(node) && segments_ == 1;
         if (rival && wants && node.machine->priority() > master->machine->priority())

@@ -308,10 +308,12 @@ private:
             for (const auto& each : node.tls->shown())
                 expect(each.names.front().starts_with("bad") || each.expires > wall_time_of(wall()), node,
                        "has an expired certificate");
-            state::Troubles troubles;
-            node.tls->add_troubles(troubles);
-            expect(troubles.acme.starts_with("bad") && (had_bad_disk_ || troubles.certificate.empty()), node,
-                   "has the wrong alerts");
+            state::Problems problems;
+            node.tls->add_problems(problems);
+            const auto order = std::ranges::find(problems, state::Cause::acme, &state::Problem::cause);
+            expect(
+                order != problems.end() && order->detail.starts_with("bad") && (had_bad_disk_ || problems.size() == 1),
+                node, "has the wrong alerts");
         }
     }
 

@@ -221,18 +221,18 @@ int measure(const Request& request, std::uint16_t port) {
     asio::io_context io;
     Totals totals;
     std::size_t up = 0;
-    std::string trouble;
+    std::string failure;
     WorkerClient client(io, {.program = LVSD_CHECKER, .user = "nobody"},
                         {.on_transition = [&up](const Transition& change) { up += change.state == Health::up ? 1 : 0; },
                          .on_status = {},
                          .on_worker =
-                             [&trouble](bool ready, const std::string& why) {
-                                 if (!ready) std::fprintf(stderr, "check-bench: %s\n", (trouble = why).c_str());
+                             [&failure](bool ready, const std::string& why) {
+                                 if (!ready) std::fprintf(stderr, "check-bench: %s\n", (failure = why).c_str());
                              },
                          .on_heartbeat = [&totals](std::size_t, const wire::Heartbeat& beat) { totals.add(beat); }});
     client.start();
     run_until(io, 10s, [&totals] { return totals.beats > 0; });
-    if (client.pids().empty()) return std::fprintf(stderr, "check-bench: %s\n", trouble.c_str()), 1;
+    if (client.pids().empty()) return std::fprintf(stderr, "check-bench: %s\n", failure.c_str()), 1;
     const auto pid = client.pids().front();        // a worker that is replaced meanwhile spoils the figures
     client.configure(specs_of(request, port, 1));  // every kind has a first cost, such as the tables of a TLS library
     run_until(io, 10s, [&up] { return up == 1; });

@@ -6,8 +6,8 @@
 //     dbus_demo [--bus] [--socket PATH] [--services N] [--servers N]
 //
 // Prints "ready" when it listens and "name yes|no" whenever the bus name comes or goes. Commands on stdin,
-// each answered with "ok": `server I J STATE`, `router STATE`, `drop` (the last service), `quit`. End of
-// input: quit.
+// each answered with "ok": `server I J STATE`, `router STATE`, `drop` (the last service), `generate SEED` (a random
+// state; with 0 it has every member), `quit`. End of input: quit.
 #include <fmt/core.h>
 #include <unistd.h>
 
@@ -18,6 +18,7 @@
 
 #include "lvsd/dbus/io/dbus.hpp"
 #include "lvsd/state/alerts.hpp"
+#include "tests/unit/state/generated.hpp"
 #include "tests/unit/state/sample.hpp"
 
 namespace {
@@ -79,6 +80,8 @@ private:
         words >> verb;
         if (verb == "drop") {
             snapshot_.services.pop_back();
+        } else if (verb == "generate" && words >> i) {
+            snapshot_ = state::generated_sample(static_cast<unsigned>(i), i == 0);
         } else if (verb == "server" && words >> i >> j >> word) {
             auto& to = snapshot_.services.at(i).servers.at(j);
             to.state = word == "up" ? state::ServerState::up : state::ServerState::down;

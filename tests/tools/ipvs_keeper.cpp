@@ -6,7 +6,7 @@
 //
 // Reads commands from standard input, tells what happens on standard output, a line each:
 //   want SERVICES SERVERS WEIGHT    -> settled; before that: applied COUNT MILLISECONDS, drifted COUNT,
-//                                      troubled TEXT, refused TEXT, recovered, not-stored TEXT
+//                                      failed TEXT, refused TEXT, recovered, not-stored TEXT
 //   info                            -> info VERSION TABLE-SIZE
 //   stop remove|keep                -> stopped, and the program ends
 // Service number i is TCP 198.18.0.0 + i port 80, its servers are 10.0.0.1, 10.0.0.2, ... port 80.
@@ -78,9 +78,9 @@ private:
                 std::chrono::duration_cast<std::chrono::milliseconds>(applied->took).count());
         if (const auto* drifted = std::get_if<Drifted>(&event)) say("drifted {}", drifted->repairs.size());
         if (std::holds_alternative<Recovered>(event)) say("recovered");
-        if (const auto* troubled = std::get_if<Troubled>(&event)) {
-            if (troubled->error) say("troubled {}", to_string(*troubled->error));
-            for (const auto& refused : troubled->errors)
+        if (const auto* failed = std::get_if<Failed>(&event)) {
+            if (failed->error) say("failed {}", to_string(*failed->error));
+            for (const auto& refused : failed->errors)
                 say("refused {}", to_string(refused.error));
         }
     }
@@ -114,7 +114,7 @@ private:
         } else if (word == "info") {
             kernel_.info([](const Result<codec::Info>& info) {
                 info ? say("info {:x} {}", info->version, info->connection_table_size)
-                     : say("troubled {}", to_string(info.error()));
+                     : say("failed {}", to_string(info.error()));
             });
         } else if (word == "stop") {
             line >> word;

@@ -4,7 +4,7 @@
 //
 //     SECONDS state NAME FAMILY FROM TO REASON
 //     SECONDS waiting NAME FAMILY WHAT
-//     SECONDS trouble NAME FAMILY WHAT ERROR ADDRESS
+//     SECONDS problem NAME FAMILY WHAT ERROR ADDRESS
 //
 // Commands on stdin: `priority N`, `fault on|off`, `hold`, `release`, `failover`, `interval DURATION`, `add
 // ADDRESS`, `drop ADDRESS`, `status`. End of input is ignored; SIGTERM and SIGINT stop it in order.
@@ -93,9 +93,9 @@ void print(const Event& event) {
         case Event::Kind::waiting:
             fmt::print("{}waiting{}{}\n", head, who, to_string(event.waiting));
             return;
-        case Event::Kind::trouble:
-            fmt::print("{}trouble{}{} {} {}\n", head, who, to_string(event.trouble), event.error,
-                       event.trouble == Trouble::discarded ? std::string(to_string(event.discard))
+        case Event::Kind::problem:
+            fmt::print("{}problem{}{} {} {}\n", head, who, to_string(event.problem), event.error,
+                       event.problem == Problem::discarded ? std::string(to_string(event.discard))
                        : event.address                     ? to_string(*event.address)
                                                            : "-");
             return;
@@ -108,7 +108,7 @@ void print(const Snapshot& snapshot, std::uint64_t seen) {
             "status {} {} state={} addresses={} sent={} received={} became_master={} contests={} stalls={} "
             "interval_ms={}\n",
             r.name, to_string(r.family), to_string(r.state), r.addresses, r.counters.adverts_sent,
-            r.counters.adverts_received, r.counters.became_master, r.counters.contests, r.counters.stalls,
+            r.counters.adverts_received, r.counters.became_master, r.counters.master_conflicts, r.counters.stalls,
             r.interval / std::chrono::milliseconds(1));
     for (const auto& r : snapshot.routers)
         for (std::size_t i = 0; i < kDiscards; ++i)

@@ -295,7 +295,7 @@ void AddressWriter::remove_routes(AddressSet& set, AddressResult& result) {
         if (error == 0 || error == ESRCH || error == ENOENT || error == ENODEV)
             set.our_routes_[i] = false;
         else
-            result.route_removal = {Trouble::route_remove, error, set.plan_.routes[i].about};
+            result.route_removal = {Problem::route_remove, error, set.plan_.routes[i].about};
     }
 }
 
@@ -316,7 +316,7 @@ void AddressWriter::remove_addresses(AddressSet& set, AddressResult& result, con
         if (errors[i] == 0)
             set.ours_[places[i]] = false;
         else
-            result.removal = {Trouble::address_remove, errors[i], addresses[i].prefix.address};
+            result.removal = {Problem::address_remove, errors[i], addresses[i].prefix.address};
     }
 }
 

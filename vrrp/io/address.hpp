@@ -97,7 +97,7 @@ struct AddressResult {
     std::optional<IpAddress> failed_route = std::nullopt;
     std::optional<IpAddress> restored = std::nullopt;  // the first entry that was missing and added again
     bool has_any = false;                              // additions: the kernel has at least one address of the set
-    Failure removal{Trouble::address_remove}, route_removal{Trouble::route_remove};
+    Failure removal{Problem::address_remove}, route_removal{Problem::route_remove};
 };
 
 class AddressWriter {

@@ -9,8 +9,8 @@ namespace lvs::vrrp::io {
 namespace {
 
 constexpr Duration kStrayInterval = std::chrono::minutes(1);
-constexpr std::array kRetried{Trouble::virtual_mac, Trouble::address_add, Trouble::route_add, Trouble::address_remove,
-                              Trouble::route_remove};
+constexpr std::array kRetried{Problem::virtual_mac, Problem::address_add, Problem::route_add, Problem::address_remove,
+                              Problem::route_remove};
 
 }  // namespace
 
@@ -66,8 +66,8 @@ void AddressOwner::on_result(Time now, const AddressResult& result) {
     using Kind = AddressJob::Kind;
     if (result.kind == Kind::destroy) return;
     if (result.kind == Kind::remove_stray)
-        return reporter_.trouble(now, result.error == 0 ? Trouble::stray_removed : Trouble::address_remove,
-                                 result.error, result.failed);
+        return reporter_.emit_problem(now, result.error == 0 ? Problem::stray_removed : Problem::address_remove,
+                                      result.error, result.failed);
     if (result.device != 0) device_ = result.device;
     if (result.kind == Kind::prepare || result.kind == Kind::probe) {
         update_refused(now, result);
@@ -78,20 +78,20 @@ void AddressOwner::on_result(Time now, const AddressResult& result) {
         if (result.kind != Kind::remove) on_added(now, result);
     }
     const bool has_failed =
-        std::ranges::any_of(kRetried, [this](Trouble what) { return reporter_.last(what).error != 0; });
+        std::ranges::any_of(kRetried, [this](Problem what) { return reporter_.last(what).error != 0; });
     if (has_failed && !adding_ && !restore_at_) restore_at_ = restoring_again_.next(now);
     if (!has_failed && result.complete && core_.machine.state() == State::master) restoring_again_.reset();
 }
 
 void AddressOwner::on_added(Time now, const AddressResult& result) {
     update_refused(now, result);
-    if (result.restored && core_.host.may_emit(now)) reporter_.trouble(now, Trouble::restored, 0, result.restored);
+    if (result.restored && core_.host.may_emit(now)) reporter_.emit_problem(now, Problem::restored, 0, result.restored);
     if (!result.complete && result.device_error == 0) return;
     if (core_.machine.state() == State::master)
-        reporter_.report(now, {Trouble::route_add, result.route_error, result.failed_route});
-    if (const auto& duplicate = reporter_.last(Trouble::duplicate).address;
+        reporter_.report(now, {Problem::route_add, result.route_error, result.failed_route});
+    if (const auto& duplicate = reporter_.last(Problem::duplicate).address;
         duplicate && (!placement_.is_virtual(*duplicate) || result.restored == duplicate))
-        reporter_.report(now, {Trouble::duplicate});
+        reporter_.report(now, {Problem::duplicate});
     adding_ = false;
     if (std::exchange(missed_, false)) restore(now);
     restore_primary();
@@ -105,8 +105,8 @@ void AddressOwner::update_refused(Time now, const AddressResult& result) {
     if (error == 0 && !result.complete) return;
     const bool is_probe = result.kind == AddressJob::Kind::probe;
     const bool has_ended = is_probe && error == ENODEV;
-    reporter_.report(now, {Trouble::virtual_mac, has_ended ? 0 : result.device_error});
-    reporter_.report(now, {Trouble::address_add, has_ended ? 0 : result.error, result.failed});
+    reporter_.report(now, {Problem::virtual_mac, has_ended ? 0 : result.device_error});
+    reporter_.report(now, {Problem::address_add, has_ended ? 0 : result.error, result.failed});
     if (error == 0 || error == ENODEV)
         refused_ = Refused::none;
     else if (!is_probe)
@@ -123,11 +123,11 @@ void AddressOwner::advance(Time now) {
     if (core_.machine.state() == State::master) return restore(now);
     restore_at_.reset();
     if (set_ &&
-        (reporter_.last(Trouble::address_remove).error != 0 || reporter_.last(Trouble::route_remove).error != 0))
+        (reporter_.last(Problem::address_remove).error != 0 || reporter_.last(Problem::route_remove).error != 0))
         return post(AddressJob::Kind::remove);
     AddressJob probe{.kind = AddressJob::Kind::probe, .router = core_.id, .family = core_.family, .set = set_};
-    probe.probes_device = refused_ != Refused::none && reporter_.last(Trouble::virtual_mac).error != 0;
-    if (refused_ != Refused::none) probe.probed = reporter_.last(Trouble::address_add).address;
+    probe.probes_device = refused_ != Refused::none && reporter_.last(Problem::virtual_mac).error != 0;
+    if (refused_ != Refused::none) probe.probed = reporter_.last(Problem::address_add).address;
     core_.host.post(std::move(probe));
 }
 
@@ -227,7 +227,8 @@ void AddressOwner::remove_stray(Time now, const Link& link, const LinkAddress& s
     const bool is_safe = (stray.flags & IFA_F_PERMANENT) != 0 && stray.prefix.address != core_.machine.source() &&
                          !has_others && !is_only;
     if (!is_safe)
-        return core_.host.may_emit(now) ? reporter_.trouble(now, Trouble::stray_left, 0, stray.prefix.address) : void();
+        return core_.host.may_emit(now) ? reporter_.emit_problem(now, Problem::stray_left, 0, stray.prefix.address)
+                                        : void();
     core_.host.post({.kind = AddressJob::Kind::remove_stray,
                      .router = core_.id,
                      .family = core_.family,
@@ -238,7 +239,7 @@ void AddressOwner::remove_stray(Time now, const Link& link, const LinkAddress& s
 // Duplicate address detection found another host with this address, so ours does not work. Only with `dad`.
 void AddressOwner::on_duplicate(Time now, const PlacedAddress& address) {
     if (core_.machine.state() == State::master && set_ && has(address))
-        reporter_.report(now, {Trouble::duplicate, EADDRINUSE, address.prefix.address});
+        reporter_.report(now, {Problem::duplicate, EADDRINUSE, address.prefix.address});
 }
 
 // restore() sets the device up before it adds the addresses.

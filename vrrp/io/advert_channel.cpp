@@ -19,7 +19,7 @@ void AdvertChannel::configure() {
 bool AdvertChannel::join(Time now, Instance& receiver, const Link& link) {
     int error = 0;
     port_ = core_.host.join(receiver, link, error);
-    reporter_.report(now, {Trouble::socket, error});
+    reporter_.report(now, {Problem::socket, error});
     if (port_ == nullptr) {
         if (!join_at_) join_at_ = joining_again_.next(now);
         return false;
@@ -52,7 +52,7 @@ void AdvertChannel::send(Time now, std::uint8_t priority, bool may_fail) {
         if (const int failed = transmit(advert, peer.address); failed != 0) error = failed;
     }
     send_copies(advert);
-    if (!may_fail) reporter_.report(now, {Trouble::send, error});
+    if (!may_fail) reporter_.report(now, {Problem::send, error});
     if (priority != 0) renew_heartbeat(now, advert);
 }
 
@@ -67,7 +67,7 @@ int AdvertChannel::transmit(const Advert& advert, const IpAddress& destination) 
     return port_->socket.send(ip_header.source, ip_header.destination, {buffer.data(), size});
 }
 
-// An error is no trouble of this router: the member may be switched off.
+// An error is no fault of this router: the member may be switched off.
 void AdvertChannel::send_copies(const Advert& advert) {
     for (const auto& member : unicast_.members())
         if (member.needs_copies) (void)transmit(advert, member.address);
@@ -120,7 +120,7 @@ void AdvertChannel::renew_heartbeat(Time now, const Advert& advert) {
     const auto mac = std::span(core_.mac).first(core_.router.virtual_mac ? core_.mac.size() : 0);
     if (error == 0) error = heartbeat->renew(heartbeat_key(), {packets.data(), size}, mac, advert.interval);
     if (error != 0) end_heartbeat();  // the module must not keep repeating an older advert
-    reporter_.report(now, {Trouble::heartbeat, error});
+    reporter_.report(now, {Problem::heartbeat, error});
 }
 
 void AdvertChannel::end_heartbeat() {

@@ -20,7 +20,7 @@ namespace lvs::vrrp {
 
 namespace {
 
-constexpr int kMostStrangeFrames = 256;  // frames without a claim that one call of next() skips
+constexpr int kMaxStrangeFrames = 256;  // frames without a claim that one call of next() skips
 
 // Hardware, protocol and lengths as in parse_claim(), and a request or a reply.
 bool filter(int fd) {
@@ -65,7 +65,7 @@ void ArpProbeSocket::ask(const std::string& interface, const IpAddress& address)
 }
 
 std::optional<ArpProbeSocket::Received> ArpProbeSocket::next() const {
-    for (int i = 0; i < kMostStrangeFrames; ++i) {
+    for (int i = 0; i < kMaxStrangeFrames; ++i) {
         std::array<std::uint8_t, kGarpSize> frame{};
         sockaddr_ll from{};
         socklen_t size = sizeof from;

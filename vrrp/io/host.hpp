@@ -24,12 +24,12 @@ struct RawEvent {
     Reason reason = Reason::started;
     std::uint8_t priority = 0;
     Waiting waiting = Waiting::none;
-    Trouble trouble = Trouble::none;
+    Problem problem = Problem::none;
     int error = 0;
     Discard discard = Discard::truncated;
     std::optional<IpAddress> address = std::nullopt;
-    std::uint8_t heard_version = 0;
-    Duration heard_interval{};
+    std::uint8_t received_version = 0;
+    Duration received_interval{};
     std::optional<PeerAdvert> other = std::nullopt;
     std::array<char, 16> device{};  // ends with a zero
     lvs::Time owners_time{};        // `time` by the owner's clock: emit() sets it

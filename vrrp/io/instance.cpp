@@ -75,7 +75,7 @@ void Instance::begin(Time now, const Link& link, const IpAddress& source) {
     if (announced_waiting_) wait_for(now, Waiting::none);
     announced_waiting_ = false;
     if (core_.router.priority.value() == kOwner && !placement_.owns(link))
-        reporter_.trouble(now, Trouble::not_owner, 0);
+        reporter_.emit_problem(now, Problem::not_owner, 0);
     waiting_ = Waiting::none;
     if (!resume(now, source)) steer(now, Start{source});
 }
@@ -177,11 +177,11 @@ void Instance::steer(Time now, const Input& input) {
     perform(now);
 }
 
-void Instance::prepare(Time now, const Verdict& verdict, bool held, bool yields) {
+void Instance::prepare(Time now, const Verdict& verdict, bool held, bool preempt_suspended) {
     verdict_ = verdict;
     steer(now, Adjust{verdict.adjust});
     if (held) steer(now, Hold{});
-    if (yields) core_.machine.inherit_failover();
+    if (preempt_suspended) core_.machine.inherit_failover();
 }
 
 void Instance::promote(Time now) {
@@ -234,7 +234,7 @@ void Instance::on(Time, const AddAddresses&) {
 }
 
 void Instance::on(Time now, const RemoveAddresses&) {
-    for (const auto of_master : {Trouble::send, Trouble::heartbeat, Trouble::route_add, Trouble::duplicate})
+    for (const auto of_master : {Problem::send, Problem::heartbeat, Problem::route_add, Problem::duplicate})
         reporter_.report(now, {of_master});
     channel_.end_heartbeat();
     announcer_.stop();
@@ -323,7 +323,7 @@ RouterStatus Instance::status() const {
     if (const auto* device = placement_.missing_device()) status.missing_device = *device;
     status.missing_device_exists = core_.host.link(status.missing_device) != nullptr;
     status.held = core_.machine.held();
-    status.yields = core_.machine.yields();
+    status.preempt_suspended = core_.machine.preempt_suspended();
     for (const auto& track : core_.router.track)
         status.tracks.push_back({.tracker = track.tracker, .weight = track.weight, .health = Health::unknown});
     peers_.add_to(status);

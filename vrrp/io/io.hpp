@@ -22,7 +22,7 @@
 //   - If the interface of a router is missing, down or without address, the router waits. This is not the fault state:
 //     the router starts by itself when the interface is ready.
 //   - If an address or a route names another interface and that is missing, down or without carrier, the router goes on
-//     with the others. Its priority and those of its sync group are low meanwhile (with_handicap()), so that a director
+//     with the others. Its priority and those of its sync group are low meanwhile (with_penalty()), so that a director
 //     with all interfaces takes over.
 //   - If the kernel refuses addresses or the device for the virtual MAC, the router and its sync group give way
 //     (with_refused()). They come back when a probe shows that the kernel accepts them. The next process tries anew.
@@ -134,7 +134,7 @@ public:
     // For all functions below: unknown names are ignored.
     // For trackers that the VRRP service does not watch itself: all but those of interfaces and routers.
     void set_tracker(const std::string& tracker, bool good);
-    // Gives every router but an owner a handicap, until this service ends. The next process does not inherit it.
+    // Gives every router but an owner a priority penalty, until this service ends. The next process does not inherit it.
     void lower_priorities();
     // Members that are not in the list stay as they are. The advert timers do not change: the next advert has the copies.
     void set_members(const std::vector<model::AdvertMember>& members);

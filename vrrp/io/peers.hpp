@@ -23,16 +23,16 @@ public:
     void add_to(RouterStatus& status) const;
 
 private:
-    struct HeardPeer {
+    struct SeenPeer {
         IpAddress address;
         std::uint8_t priority = 0;
-        Time heard{};
+        Time last_seen{};
     };
 
     const InstanceCore& core_;
     const Placement& placement_;
     Reporter& reporter_;
-    std::array<HeardPeer, kMaxPeers> peers_{};
+    std::array<SeenPeer, kMaxPeers> peers_{};
     bool list_differs_ = false;
     std::uint64_t list_mismatches_ = 0;
 };

@@ -11,17 +11,17 @@ constexpr Duration kReportAgain = std::chrono::minutes(1);
 
 // The status has a failure while it lasts. The log has it once, not at every retry.
 void Reporter::report(Time now, const Failure& failure) {
-    const auto before = std::exchange(failures_[static_cast<std::size_t>(failure.trouble)], failure);
+    const auto before = std::exchange(failures_[static_cast<std::size_t>(failure.problem)], failure);
     if (failure.error == before.error) return;
-    failure.error == 0 ? core_.host.wake_owner() : trouble(now, failure.trouble, failure.error, failure.address);
+    failure.error == 0 ? core_.host.wake_owner() : emit_problem(now, failure.problem, failure.error, failure.address);
 }
 
-void Reporter::trouble(Time now, Trouble what, int error, std::optional<IpAddress> address) {
-    core_.host.emit({.kind = Event::Kind::trouble,
+void Reporter::emit_problem(Time now, Problem what, int error, std::optional<IpAddress> address) {
+    core_.host.emit({.kind = Event::Kind::problem,
                      .router = core_.id,
                      .time = now,
                      .family = core_.family,
-                     .trouble = what,
+                     .problem = what,
                      .error = error,
                      .address = address});
 }
@@ -32,15 +32,16 @@ void Reporter::emit_discard(Time now, Discard discard, const IpAddress& source, 
     if (last && now - *last < kReportAgain) return;
     if (!core_.host.may_emit(now)) return;
     last = now;
-    core_.host.emit({.kind = Event::Kind::trouble,
-                     .router = core_.id,
-                     .time = now,
-                     .family = core_.family,
-                     .trouble = Trouble::discarded,
-                     .discard = discard,
-                     .address = source,
-                     .heard_version = advert == nullptr ? std::uint8_t{0} : static_cast<std::uint8_t>(advert->version),
-                     .heard_interval = advert == nullptr ? Duration{} : advert->interval});
+    core_.host.emit(
+        {.kind = Event::Kind::problem,
+         .router = core_.id,
+         .time = now,
+         .family = core_.family,
+         .problem = Problem::discarded,
+         .discard = discard,
+         .address = source,
+         .received_version = advert == nullptr ? std::uint8_t{0} : static_cast<std::uint8_t>(advert->version),
+         .received_interval = advert == nullptr ? Duration{} : advert->interval});
 }
 
 }  // namespace lvs::vrrp::io

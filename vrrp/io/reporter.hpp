@@ -12,16 +12,16 @@ public:
     explicit Reporter(const InstanceCore& core) : core_(core) {}
 
     void report(Time now, const Failure& failure);  // without an error: its end
-    [[nodiscard]] const Failure& last(Trouble what) const { return failures_[static_cast<std::size_t>(what)]; }
+    [[nodiscard]] const Failure& last(Problem what) const { return failures_[static_cast<std::size_t>(what)]; }
     [[nodiscard]] std::span<const Failure> failures() const { return failures_; }
     // An event alone. `error` is an errno, or 0.
-    void trouble(Time now, Trouble what, int error, std::optional<IpAddress> address = std::nullopt);
+    void emit_problem(Time now, Problem what, int error, std::optional<IpAddress> address = std::nullopt);
     // `advert`: null if it could not be read.
     void emit_discard(Time now, Discard discard, const IpAddress& source, const Advert* advert);
 
 private:
     const InstanceCore& core_;
-    std::array<Failure, kTroubles> failures_{};
+    std::array<Failure, kProblems> failures_{};
     std::array<std::optional<Time>, kDiscards> reported_{};
 };
 

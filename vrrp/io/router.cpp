@@ -59,16 +59,16 @@ bool has_both_families(const model::VirtualRouter& router) {
     return has_election(router, Family::ipv4) && has_election(router, Family::ipv6);
 }
 
-bool can_get_handicap(const model::VirtualRouter& router) {
+bool can_get_penalty(const model::VirtualRouter& router) {
     const auto is_elsewhere = [&](const auto& entry) {
         return !entry.device.empty() && entry.device != router.interface;
     };
-    const auto is_handicap = [&](const model::Track& track) {
-        return track.weight < 0 && track.weight <= handicap(router.priority);
+    const auto is_penalty = [&](const model::Track& track) {
+        return track.weight < 0 && track.weight <= priority_penalty(router.priority);
     };
     if (router.addresses.size() + router.excluded.size() > 1) return true;  // the kernel can refuse some of them
     return std::ranges::any_of(router.addresses, is_elsewhere) || std::ranges::any_of(router.excluded, is_elsewhere) ||
-           std::ranges::any_of(router.routes, is_elsewhere) || std::ranges::any_of(router.track, is_handicap);
+           std::ranges::any_of(router.routes, is_elsewhere) || std::ranges::any_of(router.track, is_penalty);
 }
 
 }  // namespace
@@ -90,8 +90,8 @@ Result<std::vector<Router>> routers_of(const model::Config& config) {
             group = found->second;
         else if (router.families == model::Families::together && has_both_families(router))
             group = "router/" + router.name;
-        const bool expects_handicaps = !group.empty() || can_get_handicap(router);
-        out.push_back({router, std::move(group), expects_handicaps});
+        const bool expects_penalties = !group.empty() || can_get_penalty(router);
+        out.push_back({router, std::move(group), expects_penalties});
     }
     return out;
 }
@@ -106,7 +106,7 @@ Config machine_config(const Router& router) {
                .garp_repeat = {.at = {}, .count = std::min(router.garp_repeat.size(), Repeats::kMax)},
                .refresh_interval = router.garp_refresh,
                .grouped = !router.group.empty(),
-               .expects_handicaps = router.expects_handicaps,
+               .expects_penalties = router.expects_penalties,
                .virtual_mac = router.virtual_mac};
     std::copy_n(router.garp_repeat.begin(), out.garp_repeat.count, out.garp_repeat.at.begin());
     return out;

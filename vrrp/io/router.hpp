@@ -13,7 +13,7 @@ namespace lvs::vrrp::io {
 
 struct Router : model::VirtualRouter {
     std::string group;               // routers of one group change state together; empty: no group
-    bool expects_handicaps = false;  // it or another router of its group can get a handicap
+    bool expects_penalties = false;  // it or another router of its group can get a priority penalty
     friend bool operator==(const Router&, const Router&) = default;
 };
 

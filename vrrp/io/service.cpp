@@ -173,7 +173,7 @@ void VrrpService::set_tracker(const std::string& tracker, bool good) {
 void VrrpService::lower_priorities() {
     if (!impl_->running()) return;
     auto command = std::make_unique<Command>();
-    command->kind = Command::Kind::unable;
+    command->kind = Command::Kind::penalized;
     impl_->send(std::move(command));
 }
 
@@ -217,12 +217,12 @@ Event VrrpService::Impl::translate(const io::RawEvent& raw) const {
             .reason = raw.reason,
             .priority = raw.priority,
             .waiting = raw.waiting,
-            .trouble = raw.trouble,
+            .problem = raw.problem,
             .error = raw.error,
             .discard = raw.discard,
             .address = raw.address,
-            .heard_version = raw.heard_version,
-            .heard_interval = raw.heard_interval,
+            .received_version = raw.received_version,
+            .received_interval = raw.received_interval,
             .other = raw.other,
             .device = raw.device.data(),
             .is_of_removed = id == ids.end() || id->second != raw.router};

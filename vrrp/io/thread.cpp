@@ -87,18 +87,18 @@ void VrrpThread::run() {
 
 void VrrpThread::become_realtime() {
     ::prctl(PR_SET_TIMERSLACK, 1UL, 0UL, 0UL, 0UL);
-    const auto report = [this](Trouble trouble, int error) {
-        emit({.kind = Event::Kind::trouble, .time = boottime_now(), .trouble = trouble, .error = error});
+    const auto report = [this](Problem problem, int error) {
+        emit({.kind = Event::Kind::problem, .time = boottime_now(), .problem = problem, .error = error});
     };
     if (options_.realtime) {
         const sched_param parameters{.sched_priority = options_.realtime_priority};
         const int error = ::pthread_setschedparam(::pthread_self(), SCHED_FIFO | SCHED_RESET_ON_FORK, &parameters);
         realtime_ = error == 0;
-        if (error != 0) report(Trouble::realtime, error);
+        if (error != 0) report(Problem::realtime, error);
     }
     if (options_.lock_memory) {
         memory_locked_ = lock_memory();
-        if (!memory_locked_) report(Trouble::memory_lock, errno);
+        if (!memory_locked_) report(Problem::memory_lock, errno);
     }
 }
 
@@ -313,7 +313,7 @@ void VrrpThread::on_links() {
     reread_ = links_.is_stale() ? std::optional(now + kReread) : std::nullopt;
     if (links_.overruns() != overruns_) {
         overruns_ = links_.overruns();
-        emit({.kind = Event::Kind::trouble, .time = now, .trouble = Trouble::netlink, .error = ENOBUFS});
+        emit({.kind = Event::Kind::problem, .time = now, .problem = Problem::netlink, .error = ENOBUFS});
     }
     const bool reread = std::exchange(dumps_, links_.dumps()) != dumps_;
     bool other_verdict = changed && watch_interfaces(now);
@@ -383,8 +383,8 @@ void VrrpThread::carry_out(Command& command) {
             return apply(command);
         case Command::Kind::tracker:
             return set_tracker(now, command.tracker, command.good);
-        case Command::Kind::unable:
-            is_unable_ = true;
+        case Command::Kind::penalized:
+            is_penalized_ = true;
             return retrack(now);
         case Command::Kind::hold:
             return steer(now, command.router, Hold{});
@@ -495,14 +495,15 @@ void VrrpThread::apply_one(std::uint32_t id, Family family, const Router& router
         return after(*instance);
     }
     const bool held = instance ? instance->held() : starts_held;
-    const bool yields = instance && instance->yields();
+    const bool preempt_suspended = instance && instance->preempt_suspended();
     if (instance) retire(*instance);
     instance = std::make_unique<Instance>(*this, id, family, router);
     add_timer(*instance);
     resolve(*instance);
     find_former(*instance);
-    const auto first = add_handicap(*instance, verdict(*instance), instance->addresses().unavailable());
-    instance->prepare(now, first, options_.is_interim && instance->former ? instance->former->held : held, yields);
+    const auto first = add_penalty(*instance, verdict(*instance), instance->addresses().unavailable());
+    instance->prepare(now, first, options_.is_interim && instance->former ? instance->former->held : held,
+                      preempt_suspended);
     instance->update(now, links_.find(router.interface));
     after(*instance);
 }

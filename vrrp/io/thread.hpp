@@ -20,7 +20,7 @@ struct Command {
     enum class Kind : std::uint8_t {
         apply,
         tracker,
-        unable,
+        penalized,
         hold,
         release,
         failover,
@@ -117,7 +117,7 @@ private:
     [[nodiscard]] std::optional<Time> next_tracker() const;
     void run_trackers();
     [[nodiscard]] Verdict verdict(Instance& instance);
-    [[nodiscard]] Verdict add_handicap(const Instance& instance, const Verdict& verdict, Refused refused) const;
+    [[nodiscard]] Verdict add_penalty(const Instance& instance, const Verdict& verdict, Refused refused) const;
     void update_devices(Time now, Instance& instance);
     void retrack(Time now);
     void steer(Time now, std::uint32_t router, const Input& input);
@@ -151,7 +151,7 @@ private:
     std::vector<Watched> trackers_;
     std::vector<WeightedHealth> weighted_;  // scratch
     bool roles_changed_ = false;            // since the router trackers were last updated
-    bool is_unable_ = false;
+    bool is_penalized_ = false;
     bool moving_ = false;
     bool quit_ = false;
     bool realtime_ = false, memory_locked_ = false;

@@ -138,34 +138,34 @@ Verdict VrrpThread::verdict(Instance& instance) {
     return instance.own_verdict = evaluate(weighted_);
 }
 
-// Handicaps are not part of Instance::own_verdict, because the next process must not inherit them.
-Verdict VrrpThread::add_handicap(const Instance& instance, const Verdict& verdict, Refused refused) const {
+// Penaltys are not part of Instance::own_verdict, because the next process must not inherit them.
+Verdict VrrpThread::add_penalty(const Instance& instance, const Verdict& verdict, Refused refused) const {
     const auto priority = instance.router().priority;
     if (refused != Refused::none) return with_refused(verdict, priority, refused);
-    return is_unable_ && priority.value() != kOwner ? with_handicap(verdict, priority) : verdict;
+    return is_penalized_ && priority.value() != kOwner ? with_penalty(verdict, priority) : verdict;
 }
 
 void VrrpThread::update_devices(Time now, Instance& instance) {
     const auto* device = instance.placement().missing_device();
     if (std::exchange(instance.lacked_device, device != nullptr) == (device != nullptr)) return;
-    RawEvent event{.kind = Event::Kind::trouble,
+    RawEvent event{.kind = Event::Kind::problem,
                    .router = instance.id(),
                    .time = now,
                    .family = instance.family(),
-                   .trouble = Trouble::device};
+                   .problem = Problem::device};
     if (device != nullptr) device->copy(event.device.data(), event.device.size() - 1);
     emit(event);
 }
 
 // In a sync group the weights of all routers count for every member, so that all elections have the same result. A
-// handicap counts for every member, too. A fault applies to one router only; the group then steps down with it.
+// priority penalty counts for every member, too. A fault applies to one router only; the group then steps down with it.
 void VrrpThread::retrack(Time now) {
     for (auto& [key, instance] : instances_) {
         update_devices(now, *instance);
         instance->next_verdict = verdict(*instance);
         if (!groups_.contains(instance->router().group))
             instance->next_verdict =
-                add_handicap(*instance, instance->next_verdict, instance->addresses().unavailable());
+                add_penalty(*instance, instance->next_verdict, instance->addresses().unavailable());
     }
     for (auto& [name, group] : groups_) {
         std::int32_t sum = 0, of_router = 0;
@@ -181,7 +181,7 @@ void VrrpThread::retrack(Time now) {
         for (const auto* member : group)
             refused = combine(refused, member->addresses().unavailable());
         for (auto* member : group)
-            member->next_verdict = add_handicap(*member, {sum, member->next_verdict.fault}, refused);
+            member->next_verdict = add_penalty(*member, {sum, member->next_verdict.fault}, refused);
     }
     for (auto& [key, instance] : instances_) {
         instance->track(now, instance->next_verdict, links_.find(instance->router().interface));

@@ -166,9 +166,9 @@ private:
         return due;
     }
 
-    void end(ConnectionId id, std::string why) {
+    void end(ConnectionId id, std::string why, CloseCause cause = CloseCause::other) {
         if (const auto ended = connections_.extract(id); id % 2 != 0 || ended.mapped().stage == Stage::open)
-            report(Closed{id, std::move(why)});
+            report(Closed{id, std::move(why), cause});
     }
 
     void serve(ConnectionId id) {
@@ -194,7 +194,8 @@ private:
         }
         if (error == SSL_ERROR_SYSCALL && system_error != 0)
             return end(id, std::generic_category().message(system_error));
-        end(id, connection.stage == Stage::open ? "it has closed the connection" : kWrongSecret);
+        if (connection.stage == Stage::open) return end(id, "it has closed the connection");
+        end(id, "it has another key", CloseCause::wrong_secret);
     }
 
     // Goes on until a call of OpenSSL fails or would block, and returns its result.

@@ -95,11 +95,11 @@ Result<NamedFiles::Text> NamedFiles::load(const std::string& path) {
 }
 
 NamedFiles::Text NamedFiles::read(std::string_view key, const std::string& path, Place place, Report& report,
-                                  std::size_t most) {
+                                  std::size_t max) {
     const auto found = known_.find(path);
     const auto& text = found != known_.end() ? found->second : known_.emplace(path, load(path)).first->second;
-    if (text && (*text)->size() <= most) return *text;
-    const auto why = text                           ? fmt::format("it has more than {} bytes", most)
+    if (text && (*text)->size() <= max) return *text;
+    const auto why = text                           ? fmt::format("it has more than {} bytes", max)
                      : text.error().context.empty() ? text.error().code.message()
                                                     : text.error().context;
     report.add(place, fmt::format("`{}` is {}, which cannot be read: {}", key, in_quotes(path), why));

@@ -16,6 +16,12 @@ namespace {
 
 using namespace state;
 
+std::string detail_of(const events::Event& event, std::string_view name) {
+    for (const auto& [key, value] : event.details)
+        if (key == name) return value;
+    return {};
+}
+
 class Doctor {
 public:
     explicit Doctor(const Facts& facts) : facts_(facts) {}
@@ -40,14 +46,14 @@ public:
     }
 
 private:
-    void add(std::string what, std::string evidence, std::string command) {
-        out_.push_back({std::move(what), std::move(evidence), std::move(command)});
+    void add(std::string summary, std::string detail, std::string command) {
+        out_.push_back({std::move(summary), std::move(detail), std::move(command)});
     }
 
-    // Whether a warning of `lvsd --check` contains these words. That warning is more precise than our own finding.
-    [[nodiscard]] bool is_warned(std::string_view words) const {
-        return std::ranges::any_of(facts_.file.warnings,
-                                   [words](const auto& remark) { return remark.message.contains(words); });
+    // Whether `lvsd --check` has found this fault. Its warning is more precise than our own finding.
+    [[nodiscard]] bool is_warned(HostFault fault) const {
+        return fault != HostFault::none &&
+               std::ranges::count(facts_.file.warnings, fault, &CheckedFile::Remark::host_fault) != 0;
     }
 
     // ---- the file and the machine --------------------------------------------------------------------------
@@ -65,13 +71,8 @@ private:
     }
 
     [[nodiscard]] bool is_reported(const Alert& alert) const {
-        const auto& kind = alert.kind;
-        return (kind == "config-invalid" && !facts_.file.errors.empty()) ||
-               (kind == "address-unheld" && is_warned("no virtual router and no interface has")) ||
-               (kind == "two-masters" && is_warned("drops adverts of other directors")) ||
-               (kind == "unable" && alert.evidence.contains("forward") && is_warned("this service uses NAT")) ||
-               (kind == "router-waiting" && alert.evidence.ends_with("does not exist") &&
-                is_warned("has no interface"));
+        if (alert.kind == AlertKind::config_invalid) return !facts_.file.errors.empty();
+        return is_warned(alert.possible_cause);
     }
 
     // ---- virtual routers -----------------------------------------------------------------------------------
@@ -94,16 +95,16 @@ private:
             const auto old = had.find(reason);
             if (reason == "not-running" || count <= (old == had.end() ? 0 : old->second)) continue;
             const auto told = std::ranges::find_if(facts_.events.rbegin(), facts_.events.rend(), [&](const auto& each) {
-                return each.name == "vrrp-trouble" && each.event.object == router.name &&
-                       each.event.reason.contains(reason);
+                return each.name == "vrrp-problem" && each.event.object == router.name &&
+                       detail_of(each.event, "discard") == reason;
             });
-            auto evidence = told == facts_.events.rend() ? fmt::format("{}: {}", reason, count) : told->event.reason;
+            auto detail = told == facts_.events.rend() ? fmt::format("{}: {}", reason, count) : told->event.reason;
             if (reason == "carp")
-                add(name + " has the same id as a CARP group on its network", std::move(evidence),
+                add(name + " has the same id as a CARP group on its network", std::move(detail),
                     fmt::format("choose another vrid in [virtual_router.{}] on all directors, or another vhid for CARP",
                                 router.name));
             else if (!std::exchange(has_finding, true))
-                add(name + " discards adverts of another director, so both can be master", std::move(evidence),
+                add(name + " discards adverts of another director, so both can be master", std::move(detail),
                     fmt::format("lvsd --print-effective | grep -A40 'virtual_router.{}'  # compare both directors",
                                 router.name));
         }
@@ -113,34 +114,35 @@ private:
     void check_adverts_arrive(const Router& router, const RouterInstance& instance, const std::string& name) {
         const auto* before = earlier(router, instance.family);
         if (before == nullptr || before->adverts_received != instance.adverts_received ||
-            before->ignored != instance.ignored || is_warned("drops adverts of other directors"))
+            before->ignored != instance.ignored || is_warned(HostFault::adverts_dropped))
             return;
-        for (const auto& peer : facts_.now->cluster.peers)
-            for (const auto& way : peer.ways)
-                if (std::ranges::count(peer.contested, router.name) != 0 && way.is_mutual &&
-                    way.interface == router.interface)
+        for (const auto& peer : facts_.now->cluster.peers())
+            for (const auto& path : peer.paths)
+                if (std::ranges::count(peer.contested, router.name) != 0 && path.is_mutual &&
+                    path.interface == router.interface)
                     return add(fmt::format("{} gets no adverts from {}; a firewall or the rules of a cloud network can "
                                            "drop IP protocol 112",
                                            name, peer.name),
-                               fmt::format("UDP from {} arrives on {}, but no advert does", to_string(way.address),
-                                           way.interface),
+                               fmt::format("UDP from {} arrives on {}, but no advert does", to_string(path.address),
+                                           path.interface),
                                fmt::format("timeout 5 tcpdump -ni {} vrrp  # on both; an older lvsd needs `peers` in "
                                            "[virtual_router.{}] where multicast is dropped",
-                                           way.interface, router.name));
+                                           path.interface, router.name));
     }
 
     // lvsd repeats the event every ten minutes while the conflict lasts.
     void check_conflicts() {
-        std::map<std::string, const events::Event*> last;  // by address
+        std::map<std::string, const events::Event*> last;  // by address and host
         for (const auto& each : facts_.events)
             if (each.name == "two-masters" && each.event.to == "settled")
                 last.clear();  // that host was the other director
             else if (each.name == "address-conflict" && each.event.to == "settled")
                 std::erase_if(last, [&each](const auto& entry) { return entry.second->object == each.event.object; });
             else if (each.name == "address-conflict" && facts_.now->taken - each.event.time < std::chrono::minutes(10))
-                last[each.event.message] = &each.event;
-        for (const auto& [message, event] : last)
-            add(message, fmt::format("its ARP packet arrived {} ago", short_span(facts_.now->taken - event->time)),
+                last[detail_of(each.event, "address") + ' ' + detail_of(each.event, "mac")] = &each.event;
+        for (const auto& [key, event] : last)
+            add(event->message,
+                fmt::format("its ARP packet arrived {} ago", short_span(facts_.now->taken - event->time)),
                 "sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2  # on that host, if it is a "
                 "real "
                 "server");
@@ -162,10 +164,10 @@ std::string findings_text(const std::vector<Finding>& findings, const View& view
     for (std::size_t i = 0; i < findings.size(); ++i) {
         const auto& finding = findings[i];
         if (i != 0) out.emplace_back();
-        wrap(out, {finding.what, Style::bold}, view.width, fmt::format("{}. ", i + 1), 3);
+        wrap(out, {finding.summary, Style::bold}, view.width, fmt::format("{}. ", i + 1), 3);
         if (finding.since != WallTime{})
             wrap(out, {short_span(view.now - finding.since) + " ago"}, view.width, "   when:     ", 13);
-        wrap(out, {finding.evidence}, view.width, "   evidence: ", 13);
+        wrap(out, {finding.detail}, view.width, "   evidence: ", 13);
         wrap(out, {finding.command}, view.width, "   command:  ", 13);
     }
     return to_text(out, view.color);
@@ -175,7 +177,7 @@ std::string findings_json(const std::vector<Finding>& findings) {
     boost::json::array out;
     for (const auto& each : findings)
         out.push_back(boost::json::object{
-            {"what", to_utf8(each.what)}, {"evidence", to_utf8(each.evidence)}, {"command", to_utf8(each.command)}});
+            {"summary", to_utf8(each.summary)}, {"detail", to_utf8(each.detail)}, {"command", to_utf8(each.command)}});
     return boost::json::serialize(out) + '\n';
 }
 

@@ -19,6 +19,7 @@ using Finding = state::Alert;
 struct CheckedFile {  // as `lvsd --check --json` evaluates it
     struct Remark {
         std::string message, place, command;
+        state::HostFault host_fault = state::HostFault::none;
     };
     std::string path;
     std::vector<Remark> errors, warnings;

@@ -34,6 +34,9 @@ std::vector<CheckedFile::Remark> remarks_of(const json::value& report, const cha
         const auto* command = each.as_object().if_contains("command");
         out.push_back({json::value_to<std::string>(each.at("message")), std::move(place),
                        command == nullptr ? "" : json::value_to<std::string>(*command)});
+        if (const auto* fault = each.as_object().if_contains("host_fault"))
+            out.back().host_fault = state::from_word<state::HostFault>(json::value_to<std::string>(*fault))
+                                        .value_or(state::HostFault::none);
     }
     return out;
 }

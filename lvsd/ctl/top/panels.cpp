@@ -11,7 +11,7 @@
 namespace lvs::ctl {
 namespace {
 
-constexpr std::size_t kMostEvents = 100;  // more than a terminal has room for
+constexpr std::size_t kMaxEvents = 100;  // more than a terminal has room for
 
 Lines panel_of(const Table& table, std::size_t width) {
     auto out = table.lines(width, true);
@@ -23,14 +23,14 @@ Lines panel_of(const Table& table, std::size_t width) {
 Lines chart_panel(const state::Service& service, std::size_t width, bool is_utf8) {
     constexpr std::uint64_t kHeight = 4, kSteps = 8;  // a character shows eighths
     const auto& rates = service.recent_rates;
-    const auto most = rates.empty() ? 0 : std::ranges::max(rates);
-    if (most == 0 || width < rates.size()) return {};
-    const auto title = fmt::format("CONN/S OF {} IN THE LAST MINUTE, AT MOST {}", printable(service.name), most);
+    const auto max = rates.empty() ? 0 : std::ranges::max(rates);
+    if (max == 0 || width < rates.size()) return {};
+    const auto title = fmt::format("CONN/S OF {} IN THE LAST MINUTE, AT MOST {}", printable(service.name), max);
     Lines out{{{shorten(title, width), Style::dim}}};
     for (auto row = kHeight; row-- > 0;) {
         std::string bars;
         for (const auto rate : rates) {
-            const auto eighths = (kHeight * kSteps * rate + most - 1) / most;
+            const auto eighths = (kHeight * kSteps * rate + max - 1) / max;
             for (auto left = std::min<std::size_t>(width / rates.size(), 3); left > 0; --left)
                 bars += bar_text(std::clamp(eighths, row * kSteps, (row + 1) * kSteps) - row * kSteps, is_utf8);
         }
@@ -54,7 +54,7 @@ Lines routes_panel(std::span<const state::Service> services, std::size_t width) 
 Lines events_panel(std::span<const WatchedEvent> events, std::string_view service, const View& view) {
     Table table({{"AGO", true}, {"EVENT"}, {"REASON"}}, {"EVENT"});
     std::size_t count = 0;
-    for (auto each = events.rbegin(); each != events.rend() && count < kMostEvents; ++each) {
+    for (auto each = events.rbegin(); each != events.rend() && count < kMaxEvents; ++each) {
         const auto& event = each->event;
         if (event.subject == events::Subject::check || event.level == Level::debug) continue;
         if (!service.empty() && event.object.substr(0, event.object.find(' ')) != service) continue;

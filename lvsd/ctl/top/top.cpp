@@ -35,7 +35,7 @@ std::size_t Top::page() const {
 }
 
 state::Selection Top::selection() const {
-    if (!service_.empty()) return {service_, state::Order::name, 0, 1, true};
+    if (!service_.empty()) return {service_, state::SortOrder::name, 0, 1, true};
     return {filter_.empty() ? "" : "*" + filter_ + "*", order_, static_cast<std::uint32_t>(cursor_.first),
             static_cast<std::uint32_t>(page()), false};
 }
@@ -74,9 +74,8 @@ std::optional<MethodCall> Top::on_key(int key) {
     if (const auto order = std::exchange(pending_, {})) {
         if (key != 'y') return std::nullopt;
         note_ = {fmt::format("done: {} {}", order->action, order->server), Style::good};
-        return MethodCall{
-            "OverrideServer",
-            {order->server, order->action, 0U, std::uint64_t{0}, std::uint64_t{0}, std::string("by lvsctl top")}};
+        return MethodCall{"OverrideServer",
+                          {order->server, order->action, CallOptions{{"reason", std::string("by lvsctl top")}}}};
     }
     if (is_typing_)
         on_filter_key(key);
@@ -102,11 +101,11 @@ void Top::on_filter_key(int key) {
 }
 
 void Top::on_list_key(int key) {
-    using state::Order;
+    using state::SortOrder;
     is_typing_ = key == '/';
     if (key == kEscape) filter_.clear();
     if (key == 's') {
-        order_ = order_ == Order::name ? Order::trouble : static_cast<Order>(std::to_underlying(order_) + 1);
+        order_ = order_ == SortOrder::name ? SortOrder::health : static_cast<SortOrder>(std::to_underlying(order_) + 1);
         cursor_ = {};
     }
     if (const auto row = cursor_.at - cursor_.first; key == kEnter && row < shown_.services.size()) {
@@ -128,7 +127,7 @@ void Top::on_service_key(int key) {
 
 std::vector<Cell> Top::head(state::WallTime now) const {
     Cell who{role_text(shown_), Style::bold}, needs{"No alerts.", Style::good};
-    for (const auto& peer : shown_.cluster.peers)
+    for (const auto& peer : shown_.cluster.peers())
         who.text += "; " + peer_cell(peer, now).text;
     if (const auto& alerts = shown_.daemon.alerts; !alerts.empty()) {
         needs = alert_cell(alerts.front(), now);

@@ -64,7 +64,7 @@ private:
     state::Overview shown_;
     std::vector<WatchedEvent> events_;
     std::string failure_;  // the error of the last call; empty: lvsd answered
-    state::Order order_ = state::Order::connections;
+    state::SortOrder order_ = state::SortOrder::connections;
     std::string filter_;
     bool is_typing_ = false, has_ended_ = false;
     std::string service_;  // the open service; empty: the list is shown

@@ -100,7 +100,7 @@ public:
 
     int run(const Context& context) override {
         if (context.json) {
-            const auto all = fetch_overview(context.source, {"", state::Order::connections, 0, UINT32_MAX, false});
+            const auto all = fetch_overview(context.source, {"", state::SortOrder::connections, 0, UINT32_MAX, false});
             return all ? report_json(to_json(*all)) : report_error(all.error());
         }
         std::setlocale(LC_CTYPE, "");

@@ -58,8 +58,9 @@ bool PacketTrace::is_client(const Endpoint& end) const {
 
 // A firewall mark is not in the packet.
 bool PacketTrace::is_service(const Endpoint& end) const {
-    if (service_.address && service_.address->address.is_unspecified()) return end.port == service_.address->port;
-    return !service_.address || is_at(end, *service_.address);
+    if (service_.first_address() && service_.first_address()->address.is_unspecified())
+        return end.port == service_.first_address()->port;
+    return !service_.first_address() || is_at(end, *service_.first_address());
 }
 
 bool PacketTrace::is_server(const Endpoint& end) const {
@@ -74,7 +75,7 @@ void PacketTrace::add(const CapturedPacket& captured) {
     if (!packet) return;
     const auto& [from, to, protocol, payload] = *packet;
     const auto word = model::to_string(model::Protocol{protocol});
-    if (word == "?" || (service_.address && word != service_.protocol)) return;
+    if (word == "?" || (service_.first_address() && word != service_.protocol)) return;
     const unsigned flags = protocol == IPPROTO_TCP && payload.size() > 13 ? payload[13] : 0;
     const auto count = [&](Leg leg, const std::string& words) {
         ++counts_[{leg, words + " on " + captured.interface}];
@@ -93,7 +94,7 @@ void PacketTrace::add(const CapturedPacket& captured) {
     } else if (is_client(to) && !captured.is_leaving && is_server(from)) {
         count(Leg::from_server, "came from server " + to_string(from));
     } else if (is_client(to) && captured.is_leaving &&
-               (service_.address ? is_service(from) : balanced_.contains(to.port))) {
+               (service_.first_address() ? is_service(from) : balanced_.contains(to.port))) {
         count(Leg::to_client, "went to the client");
         was_reset_ |= (flags & TH_RST) != 0;
     }

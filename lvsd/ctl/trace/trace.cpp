@@ -28,8 +28,8 @@ bool is_protocol(std::string_view upper, std::string_view lower) {
 // Whether a line begins this service: "TCP  0A4D0064:0050 wlc persistent 300 FFFFFFFF".
 bool is_line_of(const std::vector<std::string_view>& fields, const Service& service) {
     if (fields.size() < 3) return false;
-    if (!service.address) return fields[0] == "FWM" && from_hex<std::uint32_t>(fields[1]) == service.fwmark;
-    return is_protocol(fields[0], service.protocol) && endpoint_of(fields[1]) == service.address;
+    if (!service.first_address()) return fields[0] == "FWM" && from_hex<std::uint32_t>(fields[1]) == service.fwmark;
+    return is_protocol(fields[0], service.protocol) && endpoint_of(fields[1]) == service.first_address();
 }
 
 std::optional<std::uint8_t> persistence_of(const std::vector<std::string_view>& fields, Family family) {
@@ -52,7 +52,8 @@ std::optional<Entry::Server> server_of(const std::vector<std::string_view>& fiel
 
 // The table does not show the IP family of an fwmark service, so use the family of its servers.
 bool is_family(const Entry& entry, const Service& service) {
-    return service.address || entry.servers.empty() || entry.servers.front().address.address.family() == service.family;
+    return service.first_address() || entry.servers.empty() ||
+           entry.servers.front().address.address.family() == service.family;
 }
 
 // ---- the decision -----------------------------------------------------------------------------------------
@@ -68,20 +69,20 @@ const Entry::Server* find(const Entry& entry, const Endpoint& address) {
 // A persistence template has port 0 if it is for all ports. For an fwmark service it has the mark as its address.
 bool is_persistence_of(const ConnectionRow& row, const Service& service) {
     if (row.client.port != 0) return false;
-    if (!service.address)
+    if (!service.first_address())
         return row.service.port == 0 && row.client.address.family() == service.family &&
                IpAddress::from_bytes(row.service.address.bytes().first(4)) == IpAddress::from_v4(service.fwmark);
     constexpr std::uint16_t kFtp = 21;
-    return is_protocol(row.protocol, service.protocol) && row.service.address == service.address->address &&
-           row.service.port == (service.address->port == kFtp ? 0 : service.address->port);
+    return is_protocol(row.protocol, service.protocol) && row.service.address == service.first_address()->address &&
+           row.service.port == (service.first_address()->port == kFtp ? 0 : service.first_address()->port);
 }
 
 // The kernel does not show the firewall mark of a connection, so match by its server.
 bool is_connection_to(const ConnectionRow& row, const Service& service, const Entry& entry) {
     if (row.client.port == 0) return false;
-    if (!service.address) return find(entry, row.server) != nullptr;
-    return is_protocol(row.protocol, service.protocol) && row.service.address == service.address->address &&
-           (row.service.port == service.address->port || service.address->port == 0);
+    if (!service.first_address()) return find(entry, row.server) != nullptr;
+    return is_protocol(row.protocol, service.protocol) && row.service.address == service.first_address()->address &&
+           (row.service.port == service.first_address()->port || service.first_address()->port == 0);
 }
 
 struct Rule {
@@ -191,7 +192,7 @@ std::optional<Client> parse_client(std::string_view text) {
 
 Traced trace(const Client& client, const Service& service, const Tables& tables) {
     Traced out;
-    if (service.forward == "proxy" && service.scheduler != "routes") {
+    if (service.forward == "proxy" && !service.has_routes()) {
         out.why =
             fmt::format("lvsd-proxy takes it, and chooses a server with the scheduler {}; `access_log` shows which",
                         service.scheduler);
@@ -203,8 +204,8 @@ Traced trace(const Client& client, const Service& service, const Tables& tables)
                     : fmt::format("{} connections, weight {}", server.active_connections, server.effective_weight));
         return out;
     }
-    if (!tables.entry || service.scheduler == "routes") {
-        out.why = service.scheduler == "routes"
+    if (!tables.entry || service.has_routes()) {
+        out.why = service.has_routes()
                       ? "lvsd-proxy takes it, and chooses a server for each request; give a URL instead of the client"
                       : "the service is not in the kernel's table";
         return out;
@@ -242,12 +243,12 @@ Traced trace(const Client& client, const Service& service, const Tables& tables)
 
 std::string trace_text(const Client& client, const Service& service, const Traced& traced) {
     auto out = fmt::format("{} to {} ({})\n", to_string(client.address), printable(service.name), match_text(service));
-    constexpr std::size_t kMost = 10;
-    for (std::size_t i = 0; i < std::min(kMost, traced.open.size()); ++i)
+    constexpr std::size_t kMax = 10;
+    for (std::size_t i = 0; i < std::min(kMax, traced.open.size()); ++i)
         out +=
             fmt::format("  port {}: {} ({}, {} left)\n", traced.open[i].client.port, to_string(traced.open[i].server),
                         printable(traced.open[i].state), short_span(std::chrono::seconds(traced.open[i].left)));
-    if (traced.open.size() > kMost) out += fmt::format("  and {} more connections\n", traced.open.size() - kMost);
+    if (traced.open.size() > kMax) out += fmt::format("  and {} more connections\n", traced.open.size() - kMax);
     if (traced.server)
         out += fmt::format("{} to {}: {}.\n", traced.is_open ? "Its packets go" : "A new connection goes",
                            to_string(*traced.server), printable(traced.why));

@@ -50,8 +50,8 @@ public:
                                   kUsage);
         const auto snapshot = fetch_snapshot(context);
         if (!snapshot) return kFailed;
-        const auto* service = find_service(*snapshot);
-        if (service == nullptr) return kFailed;
+        const auto service = find_service(*snapshot);
+        if (!service) return kFailed;
         warn_if_backup(*snapshot, *service);
         if (watch_) return follow(context, *client, *service);
         std::ifstream table("/proc/net/ip_vs");
@@ -80,9 +80,8 @@ private:
         if (!snapshot) return report_error(snapshot.error());
         std::string out;
         for (const auto& service : snapshot->services) {
-            if (service.routes.empty() ||
-                (service_.empty() ? service.address->port != url.port : service.name != service_))
-                continue;
+            const bool has_port = std::ranges::count(service.addresses, url.port, &Endpoint::port) != 0;
+            if (service.routes.empty() || (service_.empty() ? !has_port : service.name != service_)) continue;
             if (context.json && !out.empty())
                 return report_failure(
                     fmt::format("several services have the port {}; with --json, name one", url.port));
@@ -104,27 +103,33 @@ private:
         return context.json ? report_json(packet_trace.json()) : print(packet_trace.text(view_of_terminal()));
     }
 
-    const state::Service* find_service(const state::Snapshot& snapshot) const {
-        if (service_.empty() && snapshot.services.size() == 1) return &snapshot.services.front();
-        const auto address = parse_endpoint(service_);
-        const state::Service* on_all_addresses = nullptr;
+    // A trace follows the first address of a service. So a service that is named by an address has only that one.
+    std::optional<state::Service> find_service(const state::Snapshot& snapshot) const {
+        if (service_.empty() && snapshot.services.size() == 1) return snapshot.services.front();
+        const auto wanted = parse_endpoint(service_);
+        std::optional<state::Service> found;
         for (const auto& each : snapshot.services) {
-            if (each.name == service_ || (address && each.address == address)) return &each;
-            if (address && each.address && each.address->address.is_unspecified() &&
-                each.address->port == address->port)
-                on_all_addresses = &each;
+            if (each.name == service_) return each;
+            for (const auto& address : each.addresses) {
+                const bool is_wildcard = wanted && address.address.is_unspecified() && address.port == wanted->port;
+                if (address != wanted && !is_wildcard) continue;
+                found = each;
+                found->addresses = {address};
+                found->family = address.address.family();
+                if (!is_wildcard) return found;
+            }
         }
-        if (on_all_addresses != nullptr) return on_all_addresses;
+        if (found) return found;
         report_failure((service_.empty() ? "name a virtual service" : "there is no virtual service " + service_) +
                        "; lvsctl services lists them");
-        return nullptr;
+        return std::nullopt;
     }
 
     static void warn_if_backup(const state::Snapshot& snapshot, const state::Service& service) {
         for (const auto& router : snapshot.routers)
             for (const auto& instance : router.instances)
                 for (const auto& address : instance.addresses)
-                    if (service.address && address.address == service.address->address &&
+                    if (service.first_address() && address.address == service.first_address()->address &&
                         instance.state != state::RouterState::master)
                         fmt::print(stderr, "lvsctl: this director is not master of {}, so its clients are elsewhere\n",
                                    to_string(address.address));

@@ -113,7 +113,7 @@ public:
         for (const auto& route : service_.routes)
             matches.emplace_back(route.match).clients = networks(route.match.clients.written);
         table_ = proxy::RouteTable(std::move(matches));
-        if (!passes(service_.guard, "the service")) return std::move(out_);
+        if (!passes(service_.access, "the service")) return std::move(out_);
         const proxy::RouteTable::Request request{head_, *path, url_.client.value_or(IpAddress())};
         const auto found = table_.find(request);
         if (!found.route)
@@ -121,7 +121,7 @@ public:
                 : is_passed         ? "No route matches: the client gets a TLS alert."
                                     : "No route matches: the response is 404.");
         explain(request, found.route);
-        if (found.route && passes(service_.routes[*found.route].guard, "the route") &&
+        if (found.route && passes(service_.routes[*found.route].access, "the route") &&
             has_one_reading(request, *found.route))
             act(*found.route, found.matched);
         return std::move(out_);
@@ -154,8 +154,8 @@ private:
         url_.is_encrypted = relayed->is_https.value_or(url_.is_encrypted);
     }
 
-    bool passes(const Guard& guard, std::string_view whose) {
-        const model::Rules rules{networks(guard.allow), networks(guard.deny)};
+    bool passes(const Access& access, std::string_view whose) {
+        const model::Rules rules{networks(access.allow), networks(access.deny)};
         if (rules.filters_clients() && !url_.client)
             say(fmt::format("Only some clients may use {}; give one with --from.", whose));
         if (url_.client && !rules.admits(*url_.client)) {
@@ -165,8 +165,9 @@ private:
                 service_.routes.at(0).action == "tls" ? "the connection is closed" : "the response is 403"));
             return false;
         }
-        if (guard.needs_client_certificate) say(fmt::format("A client without a certificate gets 403 from {}.", whose));
-        if (!guard.rate_limit.empty()) say(fmt::format("The `rate_limit` of {} is {}.", whose, guard.rate_limit));
+        if (access.needs_client_certificate)
+            say(fmt::format("A client without a certificate gets 403 from {}.", whose));
+        if (!access.rate_limit.empty()) say(fmt::format("The `rate_limit` of {} is {}.", whose, access.rate_limit));
         return true;
     }
 
@@ -198,7 +199,7 @@ private:
             const bool blocks = !other || route->respond >= 400 || (route->action == "http" && route->servers.empty());
             say(fmt::format("A server could take the path for {}, of {}{}", reading,
                             other ? "route " + route->name : "no route", blocks ? ": the response is 400." : "."));
-            return !blocks && passes(route->guard, "that route");
+            return !blocks && passes(route->access, "that route");
         });
     }
 
@@ -230,7 +231,7 @@ private:
             say(fmt::format("The response is a redirect to {}{}", location, location == "https" ? "." : ""));
         else if (route.action == "respond")
             say(fmt::format("The response is {}.", route.respond));
-        else if (route.action == "folder")
+        else if (route.action == "webroot")
             say("The response is a file in its `webroot`.");
         else
             share_out(out_, route, service_);

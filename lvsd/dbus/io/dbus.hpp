@@ -7,7 +7,7 @@
 //                                        `--signals, replies--> clients of the private socket
 //
 //   objects        which objects a snapshot has, and differences between two          pure
-//   properties     one table per interface: name, value, whether changes signal       sd-bus vtables from it
+//   properties     one table per interface, made from state/fields.hpp                sd-bus vtables from it
 //   outbox         signals a receiver has not been sent yet, merged                   pure
 //   frame_guard    limits the messages of a private socket's client                   pure
 //   link           one sd_bus on the loop, with its outbox

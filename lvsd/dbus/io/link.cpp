@@ -189,7 +189,7 @@ int Link::emit(const Outbox::Item& item) {
     std::vector<char*> names;
     const auto table = properties(item.kind);
     for (std::size_t i = 0; i < table.size(); ++i)
-        if ((item.properties >> i & 1U) != 0) names.push_back(const_cast<char*>(table[i].name));
+        if (item.properties.test(i)) names.push_back(const_cast<char*>(table[i].name.c_str()));
     names.push_back(nullptr);
     return sd_bus_emit_properties_changed_strv(bus_.get(), path, interface, names.data());
 }

@@ -51,9 +51,8 @@ public:
         client,  // a client of the private socket; lvsd enforces the limits
     };
     static constexpr std::size_t kSubscribersMax = 16;
-    static constexpr std::uint64_t kQueueMax = 64;           // bus: unsent messages before signals wait
-    static constexpr std::size_t kBusReplyMax = 30U << 20U;  // dbus-daemon disconnects above 32 MiB
-    static constexpr std::chrono::seconds kStallMax{10};     // client: closed if it reads nothing for this time
+    static constexpr std::uint64_t kQueueMax = 64;        // bus: unsent messages before signals wait
+    static constexpr std::chrono::seconds kStallMax{10};  // client: closed if it reads nothing for this time
 
     using Closed = std::function<void(const std::string& why)>;
 

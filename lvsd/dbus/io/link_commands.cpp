@@ -1,76 +1,75 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The methods that change something, and Plan. Each makes a Command from its message, after the caller's permission has
-// been checked.
+// The methods that change something, and Plan. Each makes a Command from its message. lvsd gets it if the caller has
+// the permission.
 #include "lvsd/dbus/io/link_commands.hpp"
 
 #include <fmt/core.h>
 
+#include "lvsd/dbus/io/arguments.hpp"
 #include "lvsd/dbus/io/link.hpp"
+#include "lvsd/dbus/io/properties.hpp"
 
 namespace lvs::dbus {
 namespace {
 
-constexpr const char* kErrors = "org.linuxvirtualserver.Lvsd1.Error.";
-
-int refuse(sd_bus_message* m, const std::string& name, const std::string& text) {
-    return sd_bus_reply_method_errorf(m, (name.contains('.') ? name : kErrors + name).c_str(), "%s",
-                                      state::to_utf8(text).c_str());
+int refuse(sd_bus_message* m, ErrorName error, const std::string& text) {
+    const bool is_standard = error == ErrorName::needs_authentication;
+    const auto name = fmt::format("{}.Error.{}", is_standard ? "org.freedesktop.DBus" : "org.linuxvirtualserver.Lvsd1",
+                                  to_string(error));
+    return sd_bus_reply_method_errorf(m, name.c_str(), "%s", state::to_utf8(text).c_str());
 }
 
 int send_answer(const Link& link, sd_bus_message* m, const Answer& answer) {
-    if (!answer.error_name.empty()) return refuse(m, answer.error_name, answer.error_text);
+    if (answer.error) return refuse(m, *answer.error, answer.error_text);
     const auto text = state::to_utf8(answer.text);
-    if (link.role() == Link::Role::bus && text.size() > Link::kBusReplyMax)
-        return refuse(m, "LimitsExceeded", "The answer is too large for the bus: use the private socket");
+    if (link.role() == Link::Role::bus && text.size() > kBusReplyMax)
+        return refuse(m, ErrorName::limits_exceeded, "The answer is too large for the bus: use the private socket");
     return sd_bus_reply_method_return(m, "s", text.c_str());
 }
 
 // Every user may plan a reload of lvsd's own file.
 bool is_for_everybody(const Command& command) {
-    return command.verb == Command::Verb::plan && command.target.empty();
+    const auto* plan = std::get_if<Plan>(&command);
+    return plan != nullptr && plan->path.empty();
 }
 
-Polkit::Request request_of(const Command& command) {
-    switch (command.verb) {
-        case Command::Verb::plan:
-            return {kMayApply, "plan", command.target, !is_for_everybody(command)};
-        case Command::Verb::apply:
-            return {kMayApply, "apply", command.target};
-        case Command::Verb::rollback:
-            return {kMayApply, "rollback", std::to_string(command.number)};
-        case Command::Verb::confirm:
-            return {kMayApply, "confirm", ""};
-        case Command::Verb::cluster:
-            return {kMayChangeCluster, command.action, command.target};
-        case Command::Verb::server:
-        case Command::Verb::added:
-        case Command::Verb::count:
-            return {kMayOverride, command.action, command.target};
-        case Command::Verb::router:
-        case Command::Verb::member:
-            return {kMayFailover, command.action, command.target};
+// The question to polkit. lvsd reads the file of a plan with its own privileges, so a plan needs a permission, too.
+struct Permission {
+    using Request = Polkit::Request;
+    Request operator()(const Plan& c) const { return {kMayApply, "plan", c.path, !c.path.empty()}; }
+    Request operator()(const Apply& c) const { return {kMayApply, "apply", c.path}; }
+    Request operator()(const Rollback& c) const { return {kMayApply, "rollback", std::to_string(c.number)}; }
+    Request operator()(const Confirm&) const { return {kMayApply, "confirm", ""}; }
+    Request operator()(const OverrideServer& c) const {
+        return {kMayOverride, std::string(to_string(c.action)), c.target};
     }
-    return {};
-}
+    Request operator()(const AddServer& c) const { return {kMayOverride, "add", c.target}; }
+    Request operator()(const RemoveServer& c) const { return {kMayOverride, "remove", c.target}; }
+    Request operator()(const CountConnections& c) const { return {kMayOverride, "drain", c.target}; }
+    Request operator()(const OverrideRouter& c) const {
+        return {kMayFailover, std::string(to_string(c.action)), c.router};
+    }
+    Request operator()(const Leave&) const { return {kMayFailover, "leave", ""}; }
+    Request operator()(const Join&) const { return {kMayFailover, "join", ""}; }
+    Request operator()(const ClusterInit& c) const { return {kMayChangeCluster, "init", c.address}; }
+    Request operator()(const ClusterJoin& c) const { return {kMayChangeCluster, "join", c.address}; }
+    Request operator()(const ClusterRemove& c) const { return {kMayChangeCluster, "remove", c.member}; }
+    Request operator()(const ClusterRekey&) const { return {kMayChangeCluster, "rekey", ""}; }
+};
 
 int carry_out(sd_bus_message* m, const Command& command) {
     auto& link = link_of(m);
     const auto done = [&published = link.published(), command,
                        reply = link.defer(m, send_answer)](const Polkit::Refusal& refusal) {
         if (refusal && !is_for_everybody(command)) return reply(*refusal);
-        if (!published.on_command) return reply({"", "NotReady", "lvsd is starting"});
+        if (!published.on_command) return reply({"", ErrorName::not_ready, "lvsd is starting"});
         auto judged = command;
-        judged.is_authorized = !refusal;
+        if (auto* plan = std::get_if<Plan>(&judged)) plan->is_authorized = !refusal;
         published.on_command(judged, reply);
     };
-    link.polkit().authorize(link, m, request_of(command), done);
+    link.polkit().authorize(link, m, std::visit(Permission(), command), done);
     return 1;
-}
-
-Duration from_us(std::uint64_t us) {
-    constexpr std::uint64_t kYears = 100ULL * 365 * 86'400 * 1'000'000;  // a longer time means no limit
-    return us > kYears ? Duration{} : Duration(std::chrono::microseconds(us));
 }
 
 // The caller names the person, because sudo hides that. lvsd adds what it knows itself.
@@ -83,20 +82,31 @@ std::string user_text(const Link& link, const std::string& claimed) {
     return name.empty() ? fmt::format("uid {}", user) : fmt::format("{} (uid {})", name, user);
 }
 
-// Reads the last arguments of ApplyWith() and Rollback().
-int carry_out_with_options(sd_bus_message* m, Command& command) {
-    constexpr std::array<std::string_view, 3> kScopes{"cluster", "partial", "local"};
-    constexpr std::uint64_t kDayUs = 86'400'000'000;
-    const char *scope = nullptr, *user = nullptr;
-    std::uint64_t confirm = 0;
-    if (const int r = sd_bus_message_read(m, "sts", &scope, &confirm, &user); r < 0) return r;
-    const auto* found = std::ranges::find(kScopes, scope);
-    if (found == kScopes.end()) return refuse(m, "InvalidArgument", "the scope is cluster, partial or local");
-    if (confirm > kDayUs) return refuse(m, "InvalidArgument", "the time for a confirmation is at most one day");
-    command.scope = static_cast<Command::Scope>(found - kScopes.begin());
-    command.confirm_within = from_us(confirm);
-    command.user = user_text(link_of(m), user);
-    return carry_out(m, command);
+// `options` are those that the method has beside these.
+RolloutOptions read_rollout(Arguments& in, std::vector<Arguments::Option> options) {
+    RolloutOptions out;
+    std::string scope(to_string(out.scope));
+    options.push_back({"scope", &scope});
+    options.push_back({"confirm_us", &out.confirm_within});
+    options.push_back({"user", &out.user});
+    in.read_options(options);
+    if (out.confirm_within > std::chrono::hours(24)) in.refuse("the time for a confirmation is at most one day");
+    out.scope = in.choice<Scope>("scope", scope);
+    out.user = user_text(link_of(in.call()), out.user);
+    return out;
+}
+
+OverrideServer read_override(Arguments& in, std::string target, ServerAction action,
+                             std::optional<std::uint32_t> weight = {}) {
+    OverrideServer out{std::move(target), action};
+    in.read_options({{"weight", &weight},
+                     {"reason", &out.reason},
+                     {"timeout_us", &out.timeout},
+                     {"expires_us", &out.expires},
+                     {"local", &out.is_local}});
+    if (action == ServerAction::weight && !weight) in.refuse("the action weight needs the option weight");
+    out.weight = weight.value_or(0);
+    return out;
 }
 
 // ---- the manager ------------------------------------------------------------------------------------------
@@ -106,182 +116,107 @@ int describe_with_secrets(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /
     const auto done = [&published = link.published(),
                        reply = link.defer(m, send_answer)](const Polkit::Refusal& refusal) {
         if (refusal) return reply(*refusal);
-        reply({state::to_json(state::with_secrets(published.objects->snapshot())), "", ""});
+        reply({state::to_json(state::with_secrets(published.objects->snapshot()))});
     };
     link.polkit().authorize(link, m, {kMayApply, "trace", "", false}, done);
     return 1;
 }
 
-int plan(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
-    const char* path = nullptr;
-    if (const int r = sd_bus_message_read(m, "s", &path); r < 0) return r;
-    Command command;
-    command.target = path;  // lvsd reads this file with its own privileges, so the caller must be authorized
-    return carry_out(m, command);
+template <class C>
+Command without_arguments(Arguments&, const View&) {
+    return C{};
 }
 
-template <bool has_options>
-int apply(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
-    const char* path = nullptr;
-    int force = 0;
-    if (const int r = sd_bus_message_read(m, "sb", &path, &force); r < 0) return r;
-    Command command;
-    command.verb = Command::Verb::apply;
-    command.target = path;
-    command.force = force != 0;
-    command.user = user_text(link_of(m), "");
-    return has_options ? carry_out_with_options(m, command) : carry_out(m, command);
+template <class C>
+Command with_text(Arguments& in, const View&) {
+    return C{in.text()};
 }
 
-int rollback(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
-    Command command;
-    command.verb = Command::Verb::rollback;
-    if (const int r = sd_bus_message_read(m, "u", &command.number); r < 0) return r;
-    return carry_out_with_options(m, command);
+Command read_apply(Arguments& in, const View&) {
+    Apply out{in.text()};
+    out.rollout = read_rollout(in, {{"force", &out.force}});
+    return out;
 }
 
-int confirm(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
-    return carry_out(m, {.verb = Command::Verb::confirm, .target = {}, .action = {}, .reason = {}});
+Command read_rollback(Arguments& in, const View&) {
+    Rollback out{in.number()};
+    out.rollout = read_rollout(in, {});
+    return out;
 }
 
-int reload(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
-    Command command;
-    command.verb = Command::Verb::apply;
-    command.scope = Command::Scope::local;
-    command.user = user_text(link_of(m), "");
-    return carry_out(m, command);
+Command read_reload(Arguments& in, const View&) {
+    Apply out;
+    out.rollout.scope = Scope::local;
+    out.rollout.user = user_text(link_of(in.call()), "");
+    return out;
 }
 
-template <Command::Scope scope>
-int override_server(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
-    const char *target = nullptr, *action = nullptr, *reason = nullptr;
-    std::uint64_t timeout = 0, expires = 0;
-    Command command;
-    command.verb = Command::Verb::server;
-    command.scope = scope;
-    const int r = sd_bus_message_read(m, "ssutts", &target, &action, &command.weight, &timeout, &expires, &reason);
-    if (r < 0) return r;
-    command.target = target;
-    command.action = action;
-    command.reason = reason;
-    command.timeout = from_us(timeout);
-    command.expires = from_us(expires);
-    return carry_out(m, command);
+Command read_override_server(Arguments& in, const View&) {
+    const auto target = in.text();
+    const auto action = in.choice<ServerAction>("action", in.text());
+    return read_override(in, target, action);
 }
 
-int add_server(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
-    const char *target = nullptr, *route = nullptr;
-    int has_weight = 0;
-    Command command{.verb = Command::Verb::added, .target = {}, .action = "add", .reason = {}};
-    if (const int r = sd_bus_message_read(m, "sbus", &target, &has_weight, &command.weight, &route); r < 0) return r;
-    command.target = target;
-    command.has_weight = has_weight != 0;
-    command.route = route;
-    return carry_out(m, command);
+Command read_add_server(Arguments& in, const View&) {
+    AddServer out{in.text()};
+    in.read_options({{"weight", &out.weight}, {"route", &out.route}});
+    return out;
 }
 
-int count_connections(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
-    const char* target = nullptr;
-    int is_local = 0;
-    if (const int r = sd_bus_message_read(m, "sb", &target, &is_local); r < 0) return r;
-    Command command{.verb = Command::Verb::count, .target = target, .action = "drain", .reason = {}};
-    if (is_local != 0) command.scope = Command::Scope::local;
-    return carry_out(m, command);
+Command read_count(Arguments& in, const View&) {
+    CountConnections out{in.text()};
+    in.read_options({{"local", &out.is_local}});
+    return out;
 }
 
-// A method whose arguments are none, the target, or the target, a token and `force`.
-template <Command::Verb verb, const char* const& action>
-int with_texts(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
-    const char *target = "", *token = "";
-    int force = 0;
-    if (const int r = sd_bus_message_read(m, sd_bus_message_get_signature(m, 1), &target, &token, &force); r < 0)
-        return r;
-    return carry_out(
-        m, {.verb = verb, .target = target, .action = action, .reason = {}, .force = force != 0, .token = token});
+Command read_cluster_join(Arguments& in, const View&) {
+    ClusterJoin out{in.text()};
+    out.token = in.text();
+    in.read_options({{"force", &out.force}});
+    return out;
 }
 
-int override_router(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
-    const char *router = nullptr, *action = nullptr;
-    if (const int r = sd_bus_message_read(m, "ss", &router, &action); r < 0) return r;
-    Command command;
-    command.verb = Command::Verb::router;
-    command.target = router;
-    command.action = action;
-    return carry_out(m, command);
+Command read_override_router(Arguments& in, const View&) {
+    OverrideRouter out{in.text()};
+    out.action = in.choice<RouterAction>("action", in.text());
+    return out;
 }
 
-int leave_cluster(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
-    int force = 0;
-    if (const int r = sd_bus_message_read(m, "b", &force); r < 0) return r;
-    return carry_out(
-        m, {.verb = Command::Verb::member, .target = {}, .action = "leave", .reason = {}, .force = force != 0});
-}
-
-int join_cluster(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
-    return carry_out(m, {.verb = Command::Verb::member, .target = {}, .action = "join", .reason = {}});
+Command read_leave(Arguments& in, const View&) {
+    Leave out;
+    in.read_options({{"force", &out.force}});
+    return out;
 }
 
 // ---- servers and routers ----------------------------------------------------------------------------------
 
-Command for_server(void* userdata, const char* action) {
-    const auto& view = *static_cast<const View*>(userdata);
-    Command command;
-    command.verb = Command::Verb::server;
-    command.target = view.service->name + "/" + to_string(view.server->address);
-    command.action = action;
-    return command;
+template <ServerAction action>
+Command for_server(Arguments& in, const View& view) {
+    const auto target = view.service->name + "/" + to_string(view.server->address);
+    if (action == ServerAction::weight) return read_override(in, target, action, in.number());
+    return read_override(in, target, action);
 }
 
-enum class Takes { nothing, reason, drain, weight };
-
-template <Takes takes>
-int read_server_arguments(sd_bus_message* m, Command& command) {
-    const char* reason = "";
-    std::uint64_t timeout = 0, expires = 0;
-    int r = 0;
-    if constexpr (takes == Takes::reason) r = sd_bus_message_read(m, "st", &reason, &expires);
-    if constexpr (takes == Takes::drain) r = sd_bus_message_read(m, "tst", &timeout, &reason, &expires);
-    if constexpr (takes == Takes::weight) r = sd_bus_message_read(m, "ust", &command.weight, &reason, &expires);
-    if (r < 0) return r;
-    command.reason = reason;
-    command.timeout = from_us(timeout);
-    command.expires = from_us(expires);
-    return 0;
+template <RouterAction action>
+Command for_router(Arguments&, const View& view) {
+    return OverrideRouter{view.router->name, action};
 }
 
-template <const char* const& action, Takes takes>
-int server_method(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
-    auto command = for_server(userdata, action);
-    if (const int r = read_server_arguments<takes>(m, command); r < 0) return r;
+// ---- from a reader of arguments to a method ---------------------------------------------------------------
+
+using ReadCommand = Command (*)(Arguments& in, const View& object);
+
+template <ReadCommand read>
+int on_method(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
+    Arguments in(m);
+    const auto command = read(in, *static_cast<const View*>(userdata));
+    if (in.error()) return refuse(m, ErrorName::invalid_argument, *in.error());
     return carry_out(m, command);
 }
 
-template <const char* const& action>
-int router_method(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
-    Command command;
-    command.verb = Command::Verb::router;
-    command.target = static_cast<const View*>(userdata)->router->name;
-    command.action = action;
-    return carry_out(m, command);
-}
-
-constexpr const char* kEnable = "enable";
-constexpr const char* kDisable = "disable";
-constexpr const char* kDrain = "drain";
-constexpr const char* kUndrain = "undrain";
-constexpr const char* kMaintenance = "maintenance";
-constexpr const char* kWeight = "weight";
-constexpr const char* kReset = "reset-weight";
-constexpr const char* kFailover = "failover";
-constexpr const char* kHold = "hold";
-constexpr const char* kRelease = "release";
-constexpr const char* kInit = "init";
-constexpr const char* kJoin = "join";
-constexpr const char* kRemove = "remove";
-constexpr const char* kRekey = "rekey";
-
-sd_bus_vtable method(const char* name, const char* takes, const char* names, sd_bus_message_handler_t handler) {
-    return method_row(name, takes, "s", names, handler);
+template <ReadCommand read>
+sd_bus_vtable command_row(const char* name, const char* takes, const char* names) {
+    return method_row(name, takes, "s", names, on_method<read>);
 }
 
 }  // namespace
@@ -300,43 +235,39 @@ sd_bus_vtable method_row(const char* name, const char* arguments, const char* re
 }
 
 std::vector<sd_bus_vtable> manager_commands() {
-    constexpr const char* kOverrideNames = "target\0action\0weight\0timeout_us\0expires_us\0reason\0json\0";
-    return {method("Plan", "s", "path\0json\0", plan),
-            method("DescribeWithSecrets", "", "json\0", describe_with_secrets),
-            method("Apply", "sb", "path\0force\0json\0", apply<false>),
-            method("ApplyWith", "sbsts", "path\0force\0scope\0confirm_us\0user\0json\0", apply<true>),
-            method("Rollback", "usts", "number\0scope\0confirm_us\0user\0json\0", rollback),
-            method("Confirm", "", "json\0", confirm),
-            method("Reload", "", "json\0", reload),
-            method("OverrideServer", "ssutts", kOverrideNames, override_server<Command::Scope::cluster>),
-            method("OverrideServerLocally", "ssutts", kOverrideNames, override_server<Command::Scope::local>),
-            method("AddServer", "sbus", "target\0has_weight\0weight\0route\0json\0", add_server),
-            method("RemoveServer", "s", "target\0json\0", with_texts<Command::Verb::added, kRemove>),
-            method("CountConnections", "sb", "target\0local\0json\0", count_connections),
-            method("ClusterInit", "s", "address\0json\0", with_texts<Command::Verb::cluster, kInit>),
-            method("ClusterJoin", "ssb", "address\0token\0force\0json\0", with_texts<Command::Verb::cluster, kJoin>),
-            method("ClusterRemove", "s", "member\0json\0", with_texts<Command::Verb::cluster, kRemove>),
-            method("ClusterRekey", "", "json\0", with_texts<Command::Verb::cluster, kRekey>),
-            method("OverrideRouter", "ss", "router\0action\0json\0", override_router),
-            method("Leave", "b", "force\0json\0", leave_cluster),
-            method("Join", "", "json\0", join_cluster)};
+    return {method_row("DescribeWithSecrets", "", "s", "json\0", describe_with_secrets),
+            command_row<with_text<Plan>>("Plan", "s", "path\0json\0"),
+            command_row<read_apply>("Apply", "sa{sv}", "path\0options\0json\0"),
+            command_row<read_rollback>("Rollback", "ua{sv}", "number\0options\0json\0"),
+            command_row<without_arguments<Confirm>>("Confirm", "", "json\0"),
+            command_row<read_reload>("Reload", "", "json\0"),
+            command_row<read_override_server>("OverrideServer", "ssa{sv}", "target\0action\0options\0json\0"),
+            command_row<read_add_server>("AddServer", "sa{sv}", "target\0options\0json\0"),
+            command_row<with_text<RemoveServer>>("RemoveServer", "s", "target\0json\0"),
+            command_row<read_count>("CountConnections", "sa{sv}", "target\0options\0json\0"),
+            command_row<with_text<ClusterInit>>("ClusterInit", "s", "address\0json\0"),
+            command_row<read_cluster_join>("ClusterJoin", "ssa{sv}", "address\0token\0options\0json\0"),
+            command_row<with_text<ClusterRemove>>("ClusterRemove", "s", "member\0json\0"),
+            command_row<without_arguments<ClusterRekey>>("ClusterRekey", "", "json\0"),
+            command_row<read_override_router>("OverrideRouter", "ss", "router\0action\0json\0"),
+            command_row<read_leave>("Leave", "a{sv}", "options\0json\0"),
+            command_row<without_arguments<Join>>("Join", "", "json\0")};
 }
 
 std::vector<sd_bus_vtable> server_commands() {
-    return {method("Enable", "", "json\0", server_method<kEnable, Takes::nothing>),
-            method("Disable", "st", "reason\0expires_us\0json\0", server_method<kDisable, Takes::reason>),
-            method("Drain", "tst", "timeout_us\0reason\0expires_us\0json\0", server_method<kDrain, Takes::drain>),
-            method("Undrain", "", "json\0", server_method<kUndrain, Takes::nothing>),
-            method("Maintenance", "tst", "timeout_us\0reason\0expires_us\0json\0",
-                   server_method<kMaintenance, Takes::drain>),
-            method("SetWeight", "ust", "weight\0reason\0expires_us\0json\0", server_method<kWeight, Takes::weight>),
-            method("ResetWeight", "", "json\0", server_method<kReset, Takes::nothing>)};
+    return {command_row<for_server<ServerAction::enable>>("Enable", "a{sv}", "options\0json\0"),
+            command_row<for_server<ServerAction::disable>>("Disable", "a{sv}", "options\0json\0"),
+            command_row<for_server<ServerAction::drain>>("Drain", "a{sv}", "options\0json\0"),
+            command_row<for_server<ServerAction::undrain>>("Undrain", "a{sv}", "options\0json\0"),
+            command_row<for_server<ServerAction::maintenance>>("Maintenance", "a{sv}", "options\0json\0"),
+            command_row<for_server<ServerAction::reset_weight>>("ResetWeight", "a{sv}", "options\0json\0"),
+            command_row<for_server<ServerAction::weight>>("SetWeight", "ua{sv}", "weight\0options\0json\0")};
 }
 
 std::vector<sd_bus_vtable> router_commands() {
-    return {method("Failover", "", "json\0", router_method<kFailover>),
-            method("Hold", "", "json\0", router_method<kHold>),
-            method("Release", "", "json\0", router_method<kRelease>)};
+    return {command_row<for_router<RouterAction::failover>>("Failover", "", "json\0"),
+            command_row<for_router<RouterAction::hold>>("Hold", "", "json\0"),
+            command_row<for_router<RouterAction::release>>("Release", "", "json\0")};
 }
 
 }  // namespace lvs::dbus

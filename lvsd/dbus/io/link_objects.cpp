@@ -9,14 +9,13 @@
 #include "lvsd/dbus/io/link.hpp"
 #include "lvsd/dbus/io/link_commands.hpp"
 #include "lvsd/dbus/io/properties.hpp"
-#include "lvsd/state/names.hpp"
 
 namespace lvs::dbus {
 namespace {
 
 constexpr const char* kLimitsExceeded = "org.linuxvirtualserver.Lvsd1.Error.LimitsExceeded";
-// The estimated size of one object in a GetManagedObjects reply, with texts of usual length and a reserve.
-constexpr std::size_t kObjectBytes = 1400, kCheckBytes = 1100;
+// An upper bound for an object in a GetManagedObjects reply, without its path and properties: four names of interfaces.
+constexpr std::size_t kObjectBytes = 224;
 
 int find_object(sd_bus* /*bus*/, const char* path, const char* interface, void* userdata, void** found,
                 sd_bus_error* /*error*/) {
@@ -44,7 +43,7 @@ int too_large(sd_bus_message* m) {
 }
 
 int reply_json(sd_bus_message* m, const std::string& json) {
-    if (link_of(m).role() == Link::Role::bus && json.size() > Link::kBusReplyMax) return too_large(m);
+    if (link_of(m).role() == Link::Role::bus && json.size() > kBusReplyMax) return too_large(m);
     return sd_bus_reply_method_return(m, "s", json.c_str());
 }
 
@@ -58,11 +57,11 @@ int overview(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
     std::uint32_t first = 0, count = 0;
     int with_servers = 0;
     if (const int r = sd_bus_message_read(m, "ssuub", &pattern, &word, &first, &count, &with_servers); r < 0) return r;
-    const auto order = state::from_word<state::Order>(word);
+    const auto order = state::from_word<state::SortOrder>(word);
     if (!order || std::strlen(pattern) > kLongestPattern)
         return sd_bus_reply_method_errorf(
             m, SD_BUS_ERROR_INVALID_ARGS,
-            "Expected a pattern of at most %zu bytes, and the order trouble, connections, bytes or name",
+            "Expected a pattern of at most %zu bytes, and the order health, connections, bytes or name",
             kLongestPattern);
     return reply_json(m, state::to_json(state::overview_of(*static_cast<View*>(userdata)->snapshot,
                                                            {pattern, *order, first, count, with_servers != 0})));
@@ -119,7 +118,7 @@ const sd_bus_vtable* vtable_of(Kind kind, bool server_traffic = true) {
 std::size_t size_of_all(const Objects& objects) {
     std::size_t size = 0;
     for (const auto index : objects.all())
-        size += objects.view(index).kind == Kind::check ? kCheckBytes : kObjectBytes;
+        size += kObjectBytes + objects.path(index).size() + size_of_properties(objects.view(index));
     return size;
 }
 
@@ -134,7 +133,7 @@ int before_objects(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
     if (link.unsent() > Link::kQueueMax)
         return sd_bus_reply_method_errorf(m, kLimitsExceeded, "Too many answers are waiting to be read");
     if (sd_bus_message_is_method_call(m, "org.freedesktop.DBus.ObjectManager", "GetManagedObjects") > 0 &&
-        size_of_all(link.objects()) > Link::kBusReplyMax)
+        size_of_all(link.objects()) > kBusReplyMax)
         return too_large(m);
     return 0;
 }

@@ -100,7 +100,7 @@ std::shared_ptr<const Layout> make_layout(const Snapshot& snapshot) {
 // Appends a Change if two objects at the same path differ.
 void compare(const View& before, const View& after, std::string_view path, std::vector<Change>& changes) {
     const auto properties = changed_properties(before, after);
-    if (properties != 0) changes.push_back({Event::changed, after.kind, path, properties});
+    if (properties.any()) changes.push_back({Event::changed, after.kind, path, properties});
 }
 
 }  // namespace

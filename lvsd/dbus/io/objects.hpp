@@ -7,6 +7,7 @@
 #pragma once
 
 #include <array>
+#include <bitset>
 #include <memory>
 #include <span>
 #include <string>
@@ -61,11 +62,13 @@ private:
 
 enum class Event : std::uint8_t { changed, added, removed };
 
+using PropertySet = std::bitset<128>;  // bit i = property i of the kind's table
+
 struct Change {
     Event event = Event::changed;
     Kind kind = Kind::manager;
-    std::string_view path;         // lives as long as both Objects
-    std::uint64_t properties = 0;  // for changed: bit i = property i of the kind's table
+    std::string_view path;     // lives as long as both Objects
+    PropertySet properties{};  // for changed
 };
 
 // Returns the changes from `before` to `after`, in the order of paths. O(n).

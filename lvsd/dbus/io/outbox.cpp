@@ -10,7 +10,7 @@ void Outbox::put(const Change& change) {
     auto& item = entry->second;
     switch (change.event) {
         case Event::changed:
-            item.properties |= item.added ? 0 : change.properties;
+            if (!item.added) item.properties |= change.properties;
             return;
         case Event::added:
             item.added = true;
@@ -32,7 +32,7 @@ void Outbox::put_removed(Pending::iterator entry) {
     }
     item.removed = true;
     item.added = false;
-    item.properties = 0;
+    item.properties.reset();
 }
 
 std::optional<Outbox::Item> Outbox::take() {

@@ -18,9 +18,9 @@ public:
     struct Item {
         std::string path;
         Kind kind = Kind::manager;
-        bool removed = false;          // send InterfacesRemoved first
-        bool added = false;            // then send InterfacesAdded
-        std::uint64_t properties = 0;  // if neither is set: the changed properties, as in Change
+        bool removed = false;      // send InterfacesRemoved first
+        bool added = false;        // then send InterfacesAdded
+        PropertySet properties{};  // if neither is set: the changed properties, as in Change
     };
 
     void put(const Change& change);

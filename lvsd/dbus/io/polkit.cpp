@@ -17,7 +17,7 @@ namespace {
 constexpr const char* kPolkitService = "/usr/share/dbus-1/system-services/org.freedesktop.PolicyKit1.service";
 
 Answer not_authorized(std::string why) {
-    return {"", "NotAuthorized", std::move(why)};
+    return {"", ErrorName::not_authorized, std::move(why)};
 }
 
 Answer no_answer(std::string_view why) {
@@ -59,7 +59,8 @@ void Polkit::authorize(const Link& from, sd_bus_message* call, const Request& re
         const bool is_installed = has_answered_ || ::access(kPolkitService, F_OK) == 0;
         return done(is_installed ? Refusal(no_answer("lvsd is not on the system bus")) : std::nullopt);
     }
-    if (waiting_.size() >= kWaitingMax) return done(Answer{"", "LimitsExceeded", "Too many calls wait for polkit"});
+    if (waiting_.size() >= kWaitingMax)
+        return done(Answer{"", ErrorName::limits_exceeded, "Too many calls wait for polkit"});
     if (const int r = ask(*bus, from, call, request, done); r < 0) done(no_answer(std::strerror(-r)));
 }
 
@@ -102,8 +103,7 @@ Polkit::Refusal Polkit::refusal_of(sd_bus_message* answer) {
         sd_bus_message_read(answer, "bb", &authorized, &challenge) < 0)
         return not_authorized("polkit sent an invalid answer");
     if (authorized != 0) return {};
-    if (challenge != 0)
-        return Answer{"", SD_BUS_ERROR_INTERACTIVE_AUTHORIZATION_REQUIRED, "polkit requires authentication"};
+    if (challenge != 0) return Answer{"", ErrorName::needs_authentication, "polkit requires authentication"};
     return not_authorized("polkit does not allow it");
 }
 

@@ -12,8 +12,8 @@ void ChangeBacklog::add(Time now, const engine::Changes& changes) {
     if (!emitted_later) emit_some(kAtOnce);
 }
 
-void ChangeBacklog::emit_some(std::size_t most) {
-    for (; most > 0 && !changes_.empty(); --most) {
+void ChangeBacklog::emit_some(std::size_t max) {
+    for (; max > 0 && !changes_.empty(); --max) {
         const auto [change, when] = std::move(changes_.front());
         changes_.pop_front();
         emit_(std::visit([](const auto& which) { return event_of(which); }, change), when);

@@ -26,7 +26,7 @@ public:
     void emit_all() { emit_some(changes_.size()); }
 
 private:
-    void emit_some(std::size_t most);
+    void emit_some(std::size_t max);
 
     asio::io_context& loop_;
     Emit emit_;

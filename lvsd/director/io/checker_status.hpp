@@ -14,17 +14,17 @@ namespace lvs::director {
 
 class CheckerStatus {
 public:
-    [[nodiscard]] bool is_started() const { return status_.state != state::WorkerState::off; }
+    [[nodiscard]] bool is_started() const { return status_.state != state::CheckerState::off; }
     void on_start(state::WallTime now);
     // A worker has started (`up`) or was lost. `all_run`: all workers are running now.
     void on_worker(bool up, bool all_run, state::WallTime now);
     void on_heartbeat(std::size_t worker, std::size_t workers, const checkers::wire::Heartbeat& heartbeat,
                       metrics::Stats& stats);
     // `ready` of the configured `workers` run; reads how much memory the processes use.
-    [[nodiscard]] const state::WorkerStatus& measure(unsigned workers, unsigned ready, const std::vector<pid_t>& pids);
+    [[nodiscard]] const state::Checker& measure(unsigned workers, unsigned ready, const std::vector<pid_t>& pids);
 
 private:
-    state::WorkerStatus status_;
+    state::Checker status_;
     std::vector<checkers::wire::Heartbeat> heartbeats_;  // the last of each worker
 };
 

@@ -17,7 +17,7 @@
 namespace lvs::director {
 namespace {
 
-constexpr long kMostHanging = 16;  // threads
+constexpr long kMaxHanging = 16;  // threads
 
 // When the newest file of the configuration was changed.
 std::int64_t changed_ns(const config::Sources& sources) {
@@ -107,7 +107,7 @@ ConfigLoaded read_named_files(config::Loaded loaded, const Places& places, Files
 
 void ConfigReader::read(const ReadConfig& request, const Files& in_force) {
     if (!blocking_worker_) blocking_worker_.emplace(loop_);
-    if (threads_.use_count() <= kMostHanging)
+    if (threads_.use_count() <= kMaxHanging)
         blocking_worker_->run([request, places = places_, before = in_force,
                                counted = threads_] { return read_and_compare(request, places, before); },
                               [this](ConfigLoaded candidate) {

@@ -45,7 +45,7 @@ std::uint64_t machine_identity() {
 }
 
 bool has_other_member(const state::Cluster& cluster) {
-    return !cluster.channel || std::ranges::any_of(cluster.peers, [](const state::Peer& peer) {
+    return !cluster.channel || std::ranges::any_of(cluster.directors, [](const state::Peer& peer) {
         return peer.state == state::PeerState::present && peer.membership == to_string(peers::Membership::joined) &&
                peer.announces != announce::kNothingAnnounced;
     });
@@ -80,7 +80,7 @@ MainLoop::MainLoop(asio::io_context& loop, const Options& options)
                {.on_event = handler(),
                 .on_events_lost =
                     [this](std::uint64_t count) {
-                        emitter()(router_trouble({std::make_error_code(std::errc::no_buffer_space),
+                        emitter()(router_problem({std::make_error_code(std::errc::no_buffer_space),
                                                   fmt::format("{} events were lost, reading who is master", count)}));
                         read_roles();
                     },
@@ -149,7 +149,7 @@ Result<void> MainLoop::open_bus(const model::Config& config) {
     bus_->on_command([this](const dbus::Command& command, dbus::Reply reply) {
         const RequestId id{++requests_};
         callers_.emplace(id, std::move(reply));
-        const bool needs_addresses = command.verb == dbus::Command::Verb::cluster;
+        const bool needs_addresses = std::holds_alternative<dbus::ClusterInit>(command);
         handle(Request{id, command, needs_addresses ? preflight::read_addresses() : cluster::InterfaceAddresses()});
     });
     if (auto listening = bus_->listen(options_.socket_path); !listening) return listening;
@@ -157,7 +157,7 @@ Result<void> MainLoop::open_bus(const model::Config& config) {
     first.server_traffic = readings_.server_traffic = config.metrics.server_traffic;
     proxy_.set_workers(config.global.workers);
     first.daemon.hostname = readings_.daemon.hostname;
-    state::sum_up(first, {.listen = {}, .sync = {}, .is_starting = true});
+    state::sum_up(first, {state::Problem{state::Cause::starting}});
     bus_->update(std::make_shared<const state::Snapshot>(std::move(first)));
     return {};
 }
@@ -261,7 +261,7 @@ Observed MainLoop::observe() {
             .proxies = desired().is_ending() ? desired().handoff->proxies : proxy_processes_.update(proxy_.pids()),
             .proxy_totals = proxy_totals_,
             .ipvs_error = kernel_->error(),
-            .proxy_obstacle = proxy_.obstacle(),
+            .proxy_error = proxy_.error(),
             .is_table_settled = kernel_->is_settled(),
             .is_table_stopped = kernel_->is_stopped(),
             .lacks_checker = checks_->lacks_workers(),
@@ -300,41 +300,46 @@ void MainLoop::refresh() {
 }
 
 // A driver remembers a failure until its job works again, and gives an empty text otherwise.
-state::DriverFailures MainLoop::driver_failures() const {
-    using Job = state::DriverFailure::Job;
-    state::DriverFailures out{
-        {Job::sole_address, conflicts_.failure()}, {Job::tracker, routers_.script_failure()},
-        {Job::announce, exports_.trouble()},       {Job::announce, warden_.claim_failure()},
-        {Job::module, ipvs::module_refusal()},     {Job::sysctl, kernel_->sysctl_failure()},
-        {Job::ftp, kernel_->helper_failure()},     {Job::reset, sessions_.failure()},
-        {Job::warden, warden_.failure()},          {Job::warden, desired().gives_handoff() ? handoff_failure_ : ""},
-        {Job::notify, notifier_.failure()},
-    };
-    std::erase_if(out, [](const state::DriverFailure& each) { return each.evidence.empty(); });
+state::Problems MainLoop::driver_problems() const {
+    using state::Cause;
+    auto out = peer_channel_.problems();
+    kernel_->add_problems(out);
+    add_error(out, Cause::listen, proxy_.refusal());
+    add_error(out, Cause::proxy_resource, proxy_.resource_error());
+    add_error(out, Cause::routers_not_running, routers_failure_);
+    add_error(out, Cause::tracker_script, routers_.script_failure());
+    add_error(out, Cause::address_conflict, conflicts_.failure());
+    add_error(out, Cause::replication, link_.trouble());
+    add_error(out, Cause::sync, conn_sync_->failure());
+    add_error(out, Cause::sync_exposed, conn_sync_->exposure());
+    add_error(out, Cause::announce, exports_.failure());
+    add_error(out, Cause::announce, warden_.claim_failure());
+    add_error(out, Cause::module_load, ipvs::module_refusal());
+    add_error(out, Cause::session_reset, sessions_.failure());
+    add_error(out, Cause::notify, notifier_.failure());
+    add_error(out, Cause::metrics, metrics_failure_);
+    add_error(out, Cause::warden, warden_.failure());
+    if (desired().gives_handoff()) add_error(out, Cause::warden, handoff_failure_);
     return out;
 }
 
 StatusPublisher::Snapshot MainLoop::publish() {
-    readings_.troubles.failures = driver_failures();
+    readings_.problems = driver_problems();
     readings_.wall_offset_ns = steady_offset(readings_.wall_offset_ns, wall_offset_ns());
     auto readings = readings_;
     readings.taken = wall_now();
     kernel_->add_readings(readings);
     readings.daemon.ipvs.sync = conn_sync_->interface();
-    readings.daemon.worker = checks_->measure();
+    readings.daemon.checker = checks_->measure();
     readings.cluster = peer_channel_.status(readings.wall_offset_ns);
-    readings.troubles.sync = conn_sync_->trouble();
-    readings.troubles.sync_exposed = conn_sync_->exposure();
-    readings.troubles.replication = link_.trouble();
-    readings.troubles.listen = proxy_.refusal();
-    readings.export_trouble = exports_.trouble();
+    readings.export_failure = exports_.failure();
     for (const auto& [tracker, result] : routers_.results())
         readings.faults.emplace(tracker, result.why);
     if (routers_.service() != nullptr && desired().is_serving()) readings.vrrp = routers_.service()->snapshot();
     auto own_routers =
         readings.vrrp ? own_routers_of(*desired().config, *readings.vrrp) : std::vector<peers::OwnRouter>();
     auto unicast = readings.vrrp ? unicast_note(*readings.vrrp) : "";
-    readings.unheld = &unheld_;
+    readings.unassigned_address = &unassigned_;
     readings.check_info = [this](model::CheckId id) { return checks_->workers().find(id); };
     readings.proxy_totals = proxy_totals_;
     readings.has_former_proxy = !proxy_.counts_all_of(proxy_processes_.former());

@@ -72,7 +72,7 @@ private:
     [[nodiscard]] Observed observe();
     void emit(events::Event event, Time when);  // every event passes through here
     void refresh();                             // a caller asks: publish the status now
-    [[nodiscard]] state::DriverFailures driver_failures() const;
+    [[nodiscard]] state::Problems driver_problems() const;
     [[nodiscard]] StatusPublisher::Snapshot publish();
 
     // reconcile.cpp
@@ -112,6 +112,7 @@ private:
     bool is_stopped_ = false;
     std::string handoff_text_;
     std::string handoff_failure_;  // why the warden has no handoff
+    std::string metrics_failure_, routers_failure_;
     asio::steady_timer timer_;
     asio::signal_set signals_;
     std::map<RequestId, dbus::Reply> callers_;
@@ -126,7 +127,7 @@ private:
     CertificateReader certificate_reader_;
     AcmeClient acme_{loop_, options_.acme_path, handler()};
     HostFacts host_;
-    preflight::UnheldAddresses unheld_;
+    preflight::UnassignedAddresses unassigned_;
     proxy::ProxyManager proxy_;
     ProxyTotals proxy_totals_;
     ProxyProcesses proxy_processes_;

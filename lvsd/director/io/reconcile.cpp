@@ -42,9 +42,9 @@ void MainLoop::reconcile(std::optional<engine::Patch> patch) {
             proxy_.set_ticket_secrets(wanted.ticket_secrets.value);
         acme_.reconcile(wanted.tls->job());
         if (is_other(applied_.proxy, wanted.proxy.generation)) {
-            const auto obstacle = proxy_.obstacle();
+            const auto error = proxy_.error();
             is_warden_due_ |= proxy_.configure(wanted.proxy.value);
-            if (proxy_.obstacle() != obstacle) on_change();
+            if (proxy_.error() != error) on_change();
         }
         if (is_other(applied_.masters, wanted.masters.generation)) conflicts_.set_masters(wanted.masters.value);
         if (is_other(applied_.choices, wanted.choices.generation)) peer_channel_.set_choices(wanted.choices.value);
@@ -67,11 +67,11 @@ void MainLoop::reconcile_config() {
     const auto& files = *desired().files;
     // A metrics address that cannot be bound does not fail the reload, because no client traffic depends on it.
     const auto listening = metrics_.listen(config.metrics.listen);
-    readings_.troubles.metrics = listening ? "" : to_string(listening.error());
-    if (!listening) emitter()(events::daemon_event(ev::metrics_failed, Level::error, readings_.troubles.metrics));
+    metrics_failure_ = listening ? "" : to_string(listening.error());
+    if (!listening) emitter()(events::daemon_event(ev::metrics_failed, Level::error, metrics_failure_));
     notifier_.configure(config);
     sessions_.forget_failure();
-    unheld_.configure(config);
+    unassigned_.configure(config);
     conflicts_.configure(config);
     peer_channel_.configure(*desired().written, files, desired().cluster.value);
     config_file_watch_.configure(files.sources);
@@ -92,7 +92,7 @@ void MainLoop::reconcile_cluster() {
 void MainLoop::reconcile_sync() {
     conn_sync_->reconcile_daemons();
     const auto compares = [](const state::Peer& peer) { return peer.connections.has_value(); };
-    if (const auto& shown = publisher_.shown(); shown && std::ranges::any_of(shown->cluster.peers, compares))
+    if (const auto& shown = publisher_.shown(); shown && std::ranges::any_of(shown->cluster.directors, compares))
         kernel_->reconciler().want_counters();
     if (conn_sync_->runs_a_daemon()) kernel_->set_sync_refresh_period();
     wake();  // the handoff names the daemons and the sysctls
@@ -127,8 +127,8 @@ void MainLoop::reconcile_routers() {
     has_routers ? former_.take_over() : former_.end_lease();
     auto done = has_routers && routers_.service() == nullptr ? routers_.start(former_.roles()) : Result<void>();
     if (done) done = routers_.reconcile(routers.value, trackers.value);
-    readings_.troubles.routers = done ? "" : to_string(done.error());
-    if (!done) emitter()(router_trouble(done.error()));
+    routers_failure_ = done ? "" : to_string(done.error());
+    if (!done) emitter()(router_problem(done.error()));
     if (takes_over) read_roles();
     checks_->workers().forget_former();
 }
@@ -212,7 +212,7 @@ void MainLoop::carry_out(Effect& effect) {
     if (std::holds_alternative<KillOrphanedProxies>(effect))
         proxy_processes_.kill_former([this](std::uint32_t pid) { return !proxy_.shares_memory_with(pid); });
     if (const auto* send = std::get_if<SendConnections>(&effect)) {
-        const auto done = [this, id = send->id](const std::string& obstacle) { handle(ConnectionsSent{id, obstacle}); };
+        const auto done = [this, id = send->id](const std::string& error) { handle(ConnectionsSent{id, error}); };
         send->verifies ? conn_sync_->send_and_verify(done) : conn_sync_->send_all([done] { done({}); });
     }
     if (const auto* reply = std::get_if<Reply>(&effect)) {
@@ -226,15 +226,12 @@ void MainLoop::read_host(const ReadHost& effect) {
     if (director::read_host(host_, *effect.config, effect.binds_late, kernel_->sysctls())) proxy_.join_late_binding();
     handle(host_);
     if (!desired().is_running()) return;
-    const auto obstacle = proxy_.obstacle();
+    const auto error = proxy_.error();
     if (!proxy_.refusal().empty()) is_warden_due_ |= proxy_.configure(desired().proxy.value);
     proxy_.reopen_logs();
     proxy_.renew(proxy_processes_.former());
-    auto& troubles = readings_.troubles;
-    const bool has_other_proxy = is_other(troubles.proxy, proxy_.trouble()) || proxy_.obstacle() != obstacle;
-    const bool has_other_drift = is_other(troubles.drift, kernel_->repeated_drift());
-    const bool has_other_failures = is_other(troubles.failures, driver_failures());
-    if (unheld_.poll(is_local_address) || has_other_proxy || has_other_drift || has_other_failures) on_change();
+    const bool has_other_problems = readings_.problems != driver_problems() || proxy_.error() != error;
+    if (unassigned_.poll(is_local_address) || has_other_problems) on_change();
 }
 
 }  // namespace lvs::director

@@ -59,7 +59,7 @@ std::string status_line(const state::Snapshot& snapshot) {
     auto text = fmt::format("Master of {}/{} virtual routers, {}/{} servers up in {} services", masters, instances, up,
                             total, snapshot.services.size());
     const auto& [ipvs, config] = std::tie(snapshot.daemon.ipvs, snapshot.daemon.config);
-    if (const auto& why = snapshot.daemon.unable; !why.empty())
+    if (const auto& why = snapshot.daemon.self_check_error; !why.empty())
         text += "; cannot balance traffic: " + why;
     else if (!ipvs.last_error.empty())
         text += "; IPVS: " + ipvs.last_error;

@@ -55,7 +55,7 @@ state::HttpRoute shown_route(const model::HttpRoute& route, const proxy::Counts&
     out.path = route.match.paths.empty() ? "" : route.match.paths.front();
     out.action = !action.redirect.empty()   ? "redirect"
                  : action.respond != 0      ? "respond"
-                 : !action.webroot.empty()  ? "folder"
+                 : !action.webroot.empty()  ? "webroot"
                  : route.match.passes_tls() ? "tls"
                                             : "http";
     out.sticky_cookie = action.sticky_cookie;
@@ -70,7 +70,7 @@ state::HttpRoute shown_route(const model::HttpRoute& route, const proxy::Counts&
     if (!action.rewrite.empty()) out.rewrite = kHidden;
     out.strips_prefix = action.strips_prefix;
     out.respond = action.respond;
-    out.guard = state::guard_of(route.rules);
+    out.access = state::access_of(route.rules);
     out.requests = by_status(counts);
     out.duration = counts.duration;
     return out;
@@ -284,20 +284,24 @@ engine::LateBindingSupport LateBinding::support(Family family) const {
     return is_tracked ? when_asked : all;
 }
 
-std::string LateBinding::shown(const engine::ServiceStatus& status) const {
+std::optional<state::LateBindingStatus> LateBinding::shown(const engine::ServiceStatus& status) const {
+    using Blocker = state::LateBindingBlocker;
+    const auto unused = [](Blocker blocker, const std::string& why) {
+        return state::LateBindingStatus{false, blocker, "not used, " + why};
+    };
     const auto& config = *status.config;
-    if (status.late == engine::Late::open) return "used";
-    if (!model::decides_once(config)) return "";
-    if (const auto obstacle = model::late_obstacle(config); !obstacle.empty())
-        return "not used, the service has " + std::string(obstacle);
-    if (extension == 0) return "not used, lvsd's IPVS module is not loaded";
-    if (!is_known) return "not used, lvsd's IPVS module is too old";
-    if (has_early_demux) return "not used, lvsd cannot set net.ipv4.tcp_early_demux to 0";
+    if (status.late == engine::Late::open) return state::LateBindingStatus{.is_used = true, .summary = "used"};
+    if (!model::decides_once(config)) return std::nullopt;
+    if (const auto blocker = model::late_binding_blocker(config); !blocker.empty())
+        return unused(Blocker::setting, "the service has " + std::string(blocker));
+    if (extension == 0) return unused(Blocker::no_module, "lvsd's IPVS module is not loaded");
+    if (!is_known) return unused(Blocker::old_module, "lvsd's IPVS module is too old");
+    if (has_early_demux) return unused(Blocker::early_demux, "lvsd cannot set net.ipv4.tcp_early_demux to 0");
     if (support(config.family) == engine::LateBindingSupport::existing_only)
-        return "not used, the director does not forward packets";
-    if (is_tracked) return "not used, a firewall tracks connections; see the guide late-binding.md";
-    return "not used, the director is not the gateway of the servers, and full NAT has no route or is not in the "
-           "module";
+        return unused(Blocker::forwarding_off, "the director does not forward packets");
+    if (is_tracked) return unused(Blocker::conntrack, "a firewall tracks connections; see the guide late-binding.md");
+    return unused(Blocker::no_return_path,
+                  "the director is not the gateway of the servers, and full NAT has no route or is not in the module");
 }
 
 }  // namespace lvs::director

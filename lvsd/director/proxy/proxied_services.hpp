@@ -31,7 +31,7 @@ struct LateBinding {
     std::vector<Prefix> own_addresses;    // read only for a director without virtual routers
 
     [[nodiscard]] engine::LateBindingSupport support(Family family) const;
-    [[nodiscard]] std::string shown(const engine::ServiceStatus& status) const;  // for state::Service
+    [[nodiscard]] std::optional<state::LateBindingStatus> shown(const engine::ServiceStatus& status) const;
     friend bool operator==(const LateBinding&, const LateBinding&) = default;
 };
 

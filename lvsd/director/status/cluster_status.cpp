@@ -34,12 +34,12 @@ peers::RouterRole role_of(const state::RouterInstance& instance) {
                                                                           : peers::RouterRole::unable;
 }
 
-std::string obstacle_of(const state::Router& router) {
+std::string not_ready_reason_of(const state::Router& router) {
     if (router.instances.empty()) return "it is starting";
     for (const auto& instance : router.instances) {
         if (instance.held) return fmt::format("an operator holds {}", router.name);
-        if (instance.state == state::RouterState::waiting)
-            return instance.reason.starts_with("fault")
+        if (instance.state == state::RouterState::fault)
+            return instance.fault == state::RouterFault::tracker
                        ? fmt::format("{} has a {}", router.name, instance.reason)
                        : fmt::format("{} waits for its {}", router.name, instance.reason);
         if (instance.state != state::RouterState::master && instance.state != state::RouterState::backup)
@@ -48,11 +48,11 @@ std::string obstacle_of(const state::Router& router) {
     return {};
 }
 
-std::string obstacle_of(const state::Snapshot& snapshot) {
+std::string not_ready_reason_of(const state::Snapshot& snapshot) {
     for (const auto& router : snapshot.routers)
-        if (auto obstacle = obstacle_of(router); !obstacle.empty()) return obstacle;
+        if (auto not_ready_reason = not_ready_reason_of(router); !not_ready_reason.empty()) return not_ready_reason;
     const auto& ipvs = snapshot.daemon.ipvs;
-    if (snapshot.services.empty() || ipvs.available) return snapshot.daemon.unable;
+    if (snapshot.services.empty() || ipvs.available) return snapshot.daemon.self_check_error;
     return ipvs.last_error.empty() ? "IPVS is not available" : "IPVS: " + ipvs.last_error;
 }
 
@@ -92,7 +92,7 @@ std::string summary_of(const Peer& peer, const peers::Report& own) {
     if (peer.state == PeerState::stopped) return fmt::format("lvsd on {} was stopped", peer.name);
     auto out = peer.name;
     if (peer.routers != 0 || peer.membership.empty())
-        out += fmt::format(" {}, {},", role_words(peer), peer.ready ? "ready" : "NOT READY: " + peer.obstacle);
+        out += fmt::format(" {}, {},", role_words(peer), peer.ready ? "ready" : "NOT READY: " + peer.not_ready_reason);
     if (!peer.membership.empty()) out += fmt::format(" {},", state::membership_text(peer.membership, peer.announces));
     out += fmt::format(" {} configuration", peer.same_config ? "same" : "another");
     if (peer.same_config && (peer.servers_up != own.servers_up || peer.servers_total != own.servers_total))
@@ -116,14 +116,15 @@ Peer peer_of(const peers::Member& member, const ClusterView& view) {
     };
     const auto& said = member.last_report;
     Peer out;
+    out.id = said.id;
     out.name = said.name;
     out.state = member.state;
     out.since = wall(member.since);
-    out.heard = wall(member.heard);
+    out.last_seen = wall(member.heard);
     out.version = said.version;
     out.routers = said.routers;
     out.masters = said.masters;
-    out.obstacle = said.obstacle;
+    out.not_ready_reason = said.obstacle;
     out.alert = said.alert;
     if (said.conn_sync.is_on && out.state == PeerState::present) out.connections = said.connections;
     if (said.config_time != Duration{})
@@ -144,14 +145,14 @@ Peer peer_of(const peers::Member& member, const ClusterView& view) {
             if (std::ranges::find(member.contested, id_of(router, instance)) != member.contested.end())
                 if (out.contested.empty() || out.contested.back() != router.name) out.contested.push_back(router.name);
     for (const auto& way : member.ways)
-        out.ways.push_back({way.address, way.interface, wall(way.heard),
-                            way.answered != Time{} && view.now - way.answered <= peers::kSilence});
+        out.paths.push_back({way.address, way.interface, wall(way.heard),
+                             way.answered != Time{} && view.now - way.answered <= peers::kSilence});
     return out;
 }
 
 std::string two_masters(const Peer& peer, const ClusterView& view) {
     std::vector<std::string> hear;
-    for (const auto& way : peer.ways)
+    for (const auto& way : peer.paths)
         if (way.is_mutual && std::ranges::find(hear, way.interface) == hear.end()) hear.push_back(way.interface);
     const auto same = [](const std::string& text) { return text; };
     std::vector<std::string> deaf;
@@ -205,12 +206,12 @@ void fill_report(peers::Report& report, const state::Snapshot& snapshot) {
             ++report.routers;
             report.masters += role == peers::RouterRole::master ? 1 : 0;
         }
-    report.obstacle = obstacle_of(snapshot);
+    report.obstacle = not_ready_reason_of(snapshot);
     report.announcing = announcing_of(snapshot);
     report.connections = snapshot.daemon.totals.ipvs_connections();
     const auto& alerts = snapshot.daemon.alerts;
     const auto local = std::ranges::find_if(alerts, state::is_local);
-    report.alert = local == alerts.end() ? "" : local->what;
+    report.alert = local == alerts.end() ? "" : local->summary;
 }
 
 std::vector<IpAddress> advert_senders(const state::Snapshot& snapshot) {
@@ -344,16 +345,33 @@ std::vector<Peer> peers_of(const std::vector<peers::Member>& members, const Clus
     return out;
 }
 
-std::vector<std::string> warnings_of(const std::vector<Peer>& peers, const ClusterView& view) {
-    std::vector<std::string> out;
-    for (const auto& peer : peers)
-        if (!peer.contested.empty()) out.push_back(two_masters(peer, view));
-    for (const auto& peer : peers)
-        if (!peer.same_config && peer.state == PeerState::present) out.push_back(other_config(peer));
-    for (const auto& peer : peers)
-        if (!peer.same_tables && peer.state == PeerState::present)
-            out.push_back(peer.name + " has other Maglev tables, so it sends some clients to other servers");
+state::Problems problems_of(const std::vector<Peer>& peers, const ClusterView& view) {
+    state::Problems out;
+    for (const auto& peer : peers) {
+        if (!peer.contested.empty()) out.push_back({state::Cause::two_masters, two_masters(peer, view), peer.name});
+        if (peer.state != PeerState::present) continue;
+        if (!peer.same_config) out.push_back({state::Cause::other_config, other_config(peer), peer.name});
+        if (!peer.same_tables) out.push_back({.cause = state::Cause::other_tables, .subject = peer.name});
+    }
     return out;
+}
+
+void add_member(state::Cluster& shown, const cluster::MemberStatus& member) {
+    auto director = std::ranges::find(shown.directors, member.id, &Peer::id);
+    if (director == shown.directors.end()) {
+        director = shown.directors.emplace(director);
+        director->id = member.id;
+        director->name = member.name;
+        director->state = PeerState::unknown;
+    }
+    director->member = state::Member{member.name, member.address, member.is_connected, member.why};
+}
+
+state::Problem problem_of(const cluster::MemberStatus& member, std::uint16_t port) {
+    auto cause = state::Cause::replication;
+    if (member.cause == cluster::CloseCause::wrong_secret) cause = state::Cause::replication_key;
+    if (member.cause == cluster::CloseCause::same_name) cause = state::Cause::replication_name;
+    return {cause, fmt::format("{} ({}), TCP port {}: {}", member.name, to_string(member.address), port, member.why)};
 }
 
 std::optional<events::Event> event_of(Notice::Kind kind, const Peer& peer, const ClusterView& view) {

@@ -13,7 +13,7 @@
 #include "lvsd/model/model.hpp"
 #include "lvsd/peers/peers.hpp"
 #include "lvsd/state/events.hpp"
-#include "lvsd/state/state.hpp"
+#include "lvsd/state/problems.hpp"
 #include "vrrp/status.hpp"
 
 namespace lvs::director {
@@ -47,8 +47,12 @@ struct ClusterView {  // local facts for the sentences
 };
 [[nodiscard]] std::vector<cluster::Neighbor> neighbors_of(const std::vector<peers::Member>& members);
 [[nodiscard]] std::vector<state::Peer> peers_of(const std::vector<peers::Member>& members, const ClusterView& view);
-// "TWO MASTERS: lb-a and lb-b reach each other on eth1 but not on eth0", "lb-b has another configuration ..."
-[[nodiscard]] std::vector<std::string> warnings_of(const std::vector<state::Peer>& peers, const ClusterView& view);
+// Two masters, other configurations and other Maglev tables.
+[[nodiscard]] state::Problems problems_of(const std::vector<state::Peer>& peers, const ClusterView& view);
+// Joins the facts of the replication link with the report of the same director, if there is one.
+void add_member(state::Cluster& shown, const cluster::MemberStatus& member);
+// For a member that is cut off. `port` is that of the replication link.
+[[nodiscard]] state::Problem problem_of(const cluster::MemberStatus& member, std::uint16_t port);
 
 // `peer` is the peer's current state. Returns nothing for Notice::Kind::changed.
 [[nodiscard]] std::optional<events::Event> event_of(peers::Notice::Kind kind, const state::Peer& peer,

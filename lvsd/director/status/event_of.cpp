@@ -53,7 +53,7 @@ Event router_state(const vrrp::Event& event) {
 Event router_waiting(const vrrp::Event& event, const model::VirtualRouter* router) {
     auto out = make(ev::vrrp_state, Level::notice, Subject::router, event.router,
                     fmt::format("{}: {}", event.router, describe(event, router)));
-    if (event.waiting != vrrp::Waiting::none) out.to = "waiting";
+    if (event.waiting != vrrp::Waiting::none) out.to = to_string(state::RouterState::fault);
     return out;
 }
 
@@ -150,15 +150,17 @@ Event event_of(const vrrp::Event& event, const model::VirtualRouter* router) {
         case vrrp::Event::Kind::waiting:
             out = router_waiting(event, router);
             break;
-        case vrrp::Event::Kind::trouble:
-            out = make(ev::vrrp_trouble, Level::warning, Subject::router, event.router, describe(event, router));
+        case vrrp::Event::Kind::problem:
+            out = make(ev::vrrp_problem, Level::warning, Subject::router, event.router, describe(event, router));
             break;
     }
     out.reason = describe(event, router);
     out.details = {{"router", event.router}, {"family", word(event.family)}};
     if (router != nullptr) out.details.emplace_back("interface", router->interface);
-    if (event.kind == vrrp::Event::Kind::trouble && event.trouble == vrrp::Trouble::discarded && event.address)
-        out.details.emplace_back("sender", to_string(*event.address));
+    if (event.kind == vrrp::Event::Kind::problem && event.problem == vrrp::Problem::discarded) {
+        if (event.address) out.details.emplace_back("sender", to_string(*event.address));
+        out.details.emplace_back("discard", to_string(event.discard));
+    }
     if (event.kind == vrrp::Event::Kind::state) {
         out.details.emplace_back("effective_priority", fmt::format("{}", event.priority));
         out.details.emplace_back("explanation", vrrp::explain(event.reason, event.other));
@@ -166,8 +168,8 @@ Event event_of(const vrrp::Event& event, const model::VirtualRouter* router) {
     return out;
 }
 
-Event router_trouble(const Error& error) {
-    return make(ev::vrrp_trouble, Level::error, Subject::router, "", to_string(error));
+Event router_problem(const Error& error) {
+    return make(ev::vrrp_problem, Level::error, Subject::router, "", to_string(error));
 }
 
 Event router_command_event(const std::string& router, const std::string& action) {
@@ -203,10 +205,10 @@ Event event_of(const ipvs::Applied& applied) {
 }
 
 std::vector<Event> events_of(const ipvs::Drifted& drifted, const ViaLabel& via_of) {
-    constexpr std::size_t kMost = 20;  // after a flush of a large table, the log need not list every entry
+    constexpr std::size_t kMax = 20;  // after a flush of a large table, the log need not list every entry
     std::vector<Event> out;
     const auto& repairs = drifted.repairs;
-    for (std::size_t i = 0; i < std::min(repairs.size(), kMost); ++i) {
+    for (std::size_t i = 0; i < std::min(repairs.size(), kMax); ++i) {
         const auto text = ipvs::to_string(repairs[i]);
         out.push_back(
             table_event(ev::ipvs_drift, Level::warning, "another program changed the IPVS table; repairing: " + text));
@@ -214,10 +216,10 @@ std::vector<Event> events_of(const ipvs::Drifted& drifted, const ViaLabel& via_o
         if (const auto* via = via_of ? via_of(repairs[i].service) : nullptr)
             out.back().details.emplace_back("for", *via);
     }
-    if (repairs.size() <= kMost) return out;
+    if (repairs.size() <= kMax) return out;
     out.push_back(table_event(ev::ipvs_drift, Level::warning,
                               fmt::format("another program changed the IPVS table; repairing: {} more, {} in all",
-                                          repairs.size() - kMost, repairs.size())));
+                                          repairs.size() - kMax, repairs.size())));
     out.back().details = {{"repairs", fmt::format("{}", repairs.size())}};
     return out;
 }
@@ -227,18 +229,18 @@ Event event_of(const ipvs::Recovered& /*recovered*/) {
 }
 
 std::vector<Event> events_of(const ipvs::Adopted& taken) {
-    constexpr std::size_t kMost = 20;
+    constexpr std::size_t kMax = 20;
     std::vector<Event> out;
     const auto count = taken.services.size();
-    for (std::size_t i = 0; i < std::min(count, kMost); ++i) {
+    for (std::size_t i = 0; i < std::min(count, kMax); ++i) {
         const auto service = ipvs::to_string(taken.services[i]);
         out.push_back(table_event(ev::ipvs_taken_over, Level::warning,
                                   "another program made this IPVS service; taking it over: " + service));
         out.back().details = {{"entry", service}};
     }
-    if (count > kMost)
+    if (count > kMax)
         out.push_back(table_event(ev::ipvs_taken_over, Level::warning,
-                                  fmt::format("taking over {} more IPVS services of another program", count - kMost)));
+                                  fmt::format("taking over {} more IPVS services of another program", count - kMax)));
     return out;
 }
 
@@ -248,8 +250,8 @@ Event event_of(const ipvs::SysctlChange& kept) {
     return out;
 }
 
-Event helper_event(const std::string& trouble) {
-    return table_event(ev::ipvs_setting, Level::warning, trouble);
+Event helper_event(const std::string& failure) {
+    return table_event(ev::ipvs_setting, Level::warning, failure);
 }
 
 Event nft_table_event(std::string_view name, const std::string& error, bool is_repair) {
@@ -260,33 +262,33 @@ Event nft_table_event(std::string_view name, const std::string& error, bool is_r
                        "another program has changed " + table + "; lvsd has repaired it");
 }
 
-Event sync_event(const std::string& trouble) {
-    if (trouble.empty())
+Event sync_event(const std::string& failure) {
+    if (failure.empty())
         return table_event(ev::ipvs_setting, Level::notice, "the synchronisation of connections works again");
-    return table_event(ev::ipvs_setting, Level::warning, trouble);
+    return table_event(ev::ipvs_setting, Level::warning, failure);
 }
 
 Event refused_connections(std::uint64_t count, const ipvs::Limits& limits) {
     auto out = table_event(ev::ipvs_full, Level::warning,
                            fmt::format("new connections refused for lack of room or memory: {}; there are {}, and "
                                        "net.ipv4.vs.conn_max allows {}",
-                                       count, limits.connections, limits.most));
-    out.details = {{"refused", fmt::format("{}", count)}, {"conn_max", fmt::format("{}", limits.most)}};
+                                       count, limits.connections, limits.max));
+    out.details = {{"refused", fmt::format("{}", count)}, {"conn_max", fmt::format("{}", limits.max)}};
     return out;
 }
 
-std::string describe(const ipvs::Troubled& troubled) {
-    if (troubled.error) return to_string(*troubled.error);
-    if (!troubled.errors.empty()) return to_string(troubled.errors.front().error);
+std::string describe(const ipvs::Failed& failed) {
+    if (failed.error) return to_string(*failed.error);
+    if (!failed.errors.empty()) return to_string(failed.errors.front().error);
     return "the kernel's IPVS table does not match the configuration";
 }
 
-std::vector<Event> events_of(const ipvs::Troubled& troubled) {
+std::vector<Event> events_of(const ipvs::Failed& failed) {
     std::vector<Event> out;
-    out.push_back(table_event(ev::ipvs_failed, Level::error, describe(troubled)));
-    out.back().details = {{"refused", fmt::format("{}", troubled.errors.size())},
-                          {"retry_in", to_string(troubled.retry_after)}};
-    for (const auto& refused : troubled.errors) {
+    out.push_back(table_event(ev::ipvs_failed, Level::error, describe(failed)));
+    out.back().details = {{"refused", fmt::format("{}", failed.errors.size())},
+                          {"retry_in", to_string(failed.retry_after)}};
+    for (const auto& refused : failed.errors) {
         out.push_back(table_event(ev::ipvs_failed, Level::error, to_string(refused.error)));
         out.back().details = {{"command", ipvs::to_string(refused.command)}};
     }
@@ -353,10 +355,10 @@ Event event_of(const model::Tracker& tracker, const model::TrackerResult& result
     return out;
 }
 
-Event unable_event(const std::string& why) {
+Event self_check_event(const std::string& why) {
     auto out = why.empty()
-                   ? events::daemon_event(ev::director_unable, Level::notice, "this director can balance traffic again")
-                   : events::daemon_event(ev::director_unable, Level::error,
+                   ? events::daemon_event(ev::self_check, Level::notice, "this director can balance traffic again")
+                   : events::daemon_event(ev::self_check, Level::error,
                                           "this director cannot balance traffic; another one takes over if it can");
     out.to = why.empty() ? "able" : "unable";
     out.reason = why;

@@ -41,15 +41,15 @@ using ViaLabel = std::function<const std::string*(const ipvs::ServiceKey&)>;
 // One event for each service, up to a limit.
 [[nodiscard]] std::vector<events::Event> events_of(const ipvs::Adopted& taken);
 [[nodiscard]] events::Event event_of(const ipvs::SysctlChange& kept);
-[[nodiscard]] events::Event helper_event(const std::string& trouble);
+[[nodiscard]] events::Event helper_event(const std::string& failure);
 [[nodiscard]] events::Event nft_table_event(std::string_view name, const std::string& error, bool is_repair);
-// An empty `trouble` means that synchronisation works again.
-[[nodiscard]] events::Event sync_event(const std::string& trouble);
+// An empty `failure` means that synchronisation works again.
+[[nodiscard]] events::Event sync_event(const std::string& failure);
 // `count` new connections were refused.
 [[nodiscard]] events::Event refused_connections(std::uint64_t count, const ipvs::Limits& limits);
 // The first event is about the table as a whole. Then there is one for each refused command.
-[[nodiscard]] std::vector<events::Event> events_of(const ipvs::Troubled& troubled);
-[[nodiscard]] std::string describe(const ipvs::Troubled& troubled);
+[[nodiscard]] std::vector<events::Event> events_of(const ipvs::Failed& failed);
+[[nodiscard]] std::string describe(const ipvs::Failed& failed);
 
 // `services` is the number of services with `passive_check`, which the stock IPVS module does not support.
 [[nodiscard]] events::Event passive_event(std::size_t services);
@@ -63,8 +63,8 @@ using ViaLabel = std::function<const std::string*(const ipvs::ServiceKey&)>;
 
 [[nodiscard]] events::Event event_of(const model::Tracker& tracker, const model::TrackerResult& result);
 // `why` is empty if this director can balance traffic.
-[[nodiscard]] events::Event unable_event(const std::string& why);
+[[nodiscard]] events::Event self_check_event(const std::string& why);
 
-[[nodiscard]] events::Event router_trouble(const Error& error);  // concerns the whole VRRP service
+[[nodiscard]] events::Event router_problem(const Error& error);  // concerns the whole VRRP service
 
 }  // namespace lvs::director

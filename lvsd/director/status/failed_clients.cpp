@@ -27,11 +27,12 @@ void FailedClients::read_service(Time now, const ipvs::ServiceKey& key, const ip
     auto before = entries_.extract(key);
     for (const auto& [at, dest] : service.dests) {
         const auto& counters = dest.counters;
-        if (counters.in_packets == 0 && dest.no_port == 0) continue;
+        if (counters.in_packets == 0 && dest.source_port_exhausted == 0) continue;
         auto& entry = entries_[key][at];
         if (before && before.mapped().contains(at)) entry = before.mapped().at(at);
         const auto last = std::exchange(entry.last, dest);
-        if (dest.no_port > last.no_port && has_read_) entry.failures.last_no_port = now;
+        if (dest.source_port_exhausted > last.source_port_exhausted && has_read_)
+            entry.failures.last_source_port_exhausted = now;
         if (counters.in_packets < last.counters.in_packets)  // the counters were set to zero
             entry.answered = {};
         else if (dest.settings != last.settings)

@@ -13,8 +13,8 @@ namespace lvs::director {
 class FailedClients {
 public:
     struct Failures {
-        std::uint64_t unanswered = 0;  // TCP and SCTP with NAT: new connections since the server's last packet
-        Time last_no_port{};           // when ipvs::Dest::no_port last grew; zero: it has not
+        std::uint64_t unanswered = 0;       // TCP and SCTP with NAT: new connections since the server's last packet
+        Time last_source_port_exhausted{};  // when ipvs::Dest::no_port last grew; zero: it has not
     };
 
     // The counters of `scope` were just read.

@@ -16,7 +16,7 @@ void measure(const ipvs::ReconcileEvent& event, metrics::Stats& stats) {
     }
     if (const auto* read = std::get_if<ipvs::TableRead>(&event))
         (read->whole ? stats.read_duration : stats.read_part_duration).observe(read->took);
-    if (std::holds_alternative<ipvs::Troubled>(event)) ++stats.apply_failures;
+    if (std::holds_alternative<ipvs::Failed>(event)) ++stats.apply_failures;
 }
 
 }  // namespace
@@ -54,14 +54,14 @@ std::vector<events::Event> KernelStatus::on_event(const ipvs::ReconcileEvent& ev
         status_.repairs += drifted->repairs.size();
         return events_of(*drifted, via_of);
     }
-    if (const auto* troubled = std::get_if<ipvs::Troubled>(&event)) {
-        status_.last_error = describe(*troubled);
-        lacks_ipvs_ = troubled->error && troubled->error->code == std::errc::protocol_not_supported;
-        return unreported(events_of(*troubled));
+    if (const auto* failed = std::get_if<ipvs::Failed>(&event)) {
+        status_.last_error = describe(*failed);
+        lacks_ipvs_ = failed->error && failed->error->code == std::errc::protocol_not_supported;
+        return unreported(events_of(*failed));
     }
     if (const auto* recovered = std::get_if<ipvs::Recovered>(&event)) {
         status_.last_error.clear();
-        reported_troubles_.clear();
+        reported_errors_.clear();
         status_.module.clear();  // another module may be loaded now
         return {event_of(*recovered)};
     }
@@ -70,12 +70,12 @@ std::vector<events::Event> KernelStatus::on_event(const ipvs::ReconcileEvent& ev
 }
 
 // The reconciler repeats an error with every attempt. Log the error only once.
-std::vector<events::Event> KernelStatus::unreported(std::vector<events::Event> troubles) {
-    const auto before = std::exchange(reported_troubles_, {});
-    std::erase_if(troubles, [&](const events::Event& each) {
-        return before.contains(*reported_troubles_.insert(sentence(each.message, events::log_fields(each))).first);
+std::vector<events::Event> KernelStatus::unreported(std::vector<events::Event> problems) {
+    const auto before = std::exchange(reported_errors_, {});
+    std::erase_if(problems, [&](const events::Event& each) {
+        return before.contains(*reported_errors_.insert(sentence(each.message, events::log_fields(each))).first);
     });
-    return troubles;
+    return problems;
 }
 
 bool KernelStatus::begin_counting(Time now) {
@@ -102,7 +102,7 @@ std::optional<events::Event> KernelStatus::on_limits(const ipvs::Limits& limits,
     auto& limit = status_.limit;
     if (reported_refused_ && limits.refused != limit.refused && limits.refused != 0) limit.last_refused = wall;
     limit.connections = limits.connections;
-    limit.most = limits.most;
+    limit.max = limits.max;
     limit.refused = limits.refused;
     limit.displaced = limits.displaced;
     limit.delayed = limits.delayed;

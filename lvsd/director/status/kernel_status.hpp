@@ -52,9 +52,9 @@ public:
     [[nodiscard]] const state::IpvsStatus& status() const { return status_; }
 
 private:
-    [[nodiscard]] std::vector<events::Event> unreported(std::vector<events::Event> troubles);
+    [[nodiscard]] std::vector<events::Event> unreported(std::vector<events::Event> problems);
 
-    std::set<std::string> reported_troubles_;
+    std::set<std::string> reported_errors_;
     Time counting_at_{};
     Duration reading_takes_{};
     state::IpvsStatus status_;

@@ -22,7 +22,7 @@ struct Wall {
 };
 
 state::RouterState router_state(const vrrp::RouterStatus& status) {
-    if (status.waiting != vrrp::Waiting::none) return state::RouterState::waiting;
+    if (status.waiting != vrrp::Waiting::none) return state::RouterState::fault;
     switch (status.state) {
         case vrrp::State::initialize:
             return state::RouterState::initialize;
@@ -32,6 +32,24 @@ state::RouterState router_state(const vrrp::RouterStatus& status) {
             return state::RouterState::master;
     }
     return state::RouterState::initialize;
+}
+
+state::RouterFault router_fault(vrrp::Waiting waiting) {
+    switch (waiting) {
+        case vrrp::Waiting::none:
+            return state::RouterFault::none;
+        case vrrp::Waiting::interface:
+            return state::RouterFault::interface;
+        case vrrp::Waiting::link:
+            return state::RouterFault::link;
+        case vrrp::Waiting::address:
+            return state::RouterFault::address;
+        case vrrp::Waiting::virtual_address:
+            return state::RouterFault::virtual_address;
+        case vrrp::Waiting::fault:
+            return state::RouterFault::tracker;
+    }
+    return state::RouterFault::none;
 }
 
 state::NamedCounters discards(const std::array<std::uint64_t, vrrp::kDiscards>& discarded) {
@@ -70,6 +88,18 @@ std::string reason(const vrrp::RouterStatus& status) {
     return out;
 }
 
+// Why a router that became master for lack of adverts has discarded some. Empty: it has not, or is no such master.
+std::vector<std::string> discards_of_lone_master(const vrrp::RouterStatus& status) {
+    std::vector<std::string> out;
+    if (status.waiting != vrrp::Waiting::none || status.reason != vrrp::Reason::master_down || status.other) return out;
+    auto discarded = status.counters.discarded;
+    for (const auto harmless : {vrrp::Discard::not_running, vrrp::Discard::carp})
+        discarded.at(static_cast<std::size_t>(harmless)) = 0;
+    for (const auto& [why, count] : discards(discarded))
+        out.push_back(why);
+    return out;
+}
+
 // The same reason as a sentence.
 std::string explanation(const model::VirtualRouter& router, const vrrp::RouterStatus& status,
                         const std::vector<state::RouterTracker>& trackers) {
@@ -79,10 +109,8 @@ std::string explanation(const model::VirtualRouter& router, const vrrp::RouterSt
     if (status.waiting == vrrp::Waiting::fault && !status.missing_device.empty()) return device_fault(status);
     if (status.waiting != vrrp::Waiting::none) return vrrp::describe_waiting(status.waiting, &router);
     auto why = status.since == Time{} ? "starting" : vrrp::explain(status.reason, status.other);
-    if (status.reason == vrrp::Reason::master_down && !status.other)
-        for (const auto& [reason, count] : discards(status.counters.discarded))
-            if (reason != "not-running" && reason != "carp")
-                why += fmt::format("; adverts were discarded ({})", reason);
+    for (const auto& reason : discards_of_lone_master(status))
+        why += fmt::format("; adverts were discarded ({})", reason);
     if (status.held && status.reason != vrrp::Reason::held) why += "; an operator holds it";
     return device_fault(status).empty() ? why : why + "; " + device_fault(status);
 }
@@ -91,29 +119,29 @@ using Faults = std::map<std::string, std::string>;
 
 void add_details(state::RouterInstance& out, const vrrp::RouterStatus& status, const Faults& faults, Wall wall) {
     out.held = status.held;
-    out.yields = status.yields;
+    out.preempt_suspended = status.preempt_suspended;
     for (const auto& track : status.tracks) {
         const auto fault = faults.find(track.tracker);
         out.trackers.push_back({track.tracker, std::string(to_string(track.health)), track.weight,
                                 fault == faults.end() ? "" : fault->second});
     }
     for (const auto& peer : status.peers)
-        out.peers.push_back({peer.address, peer.priority, wall(peer.heard)});
+        out.peers.push_back({peer.address, peer.priority, wall(peer.last_seen)});
     out.late_adverts = status.late_adverts;
     out.worst_lateness = status.latest_advert;
     out.stalls = status.counters.stalls;
-    out.contests = status.counters.contests;
+    out.master_conflicts = status.counters.master_conflicts;
     out.ignored = discards(status.counters.discarded);
 }
 
 // A missing interface has an alert of its own.
-state::Troubles with_failures_of(const vrrp::Snapshot& known, state::Troubles troubles) {
+state::Problems with_failures_of(const vrrp::Snapshot& known, state::Problems problems) {
     for (const auto& router : known.routers)
         for (const auto& failure : router.failures)
             if (failure.error != ENODEV)
-                troubles.failures.push_back(
-                    {state::DriverFailure::Job::router, fmt::format("{}: {}", router.name, vrrp::describe(failure))});
-    return troubles;
+                problems.push_back(
+                    {state::Cause::router_refused, fmt::format("{}: {}", router.name, vrrp::describe(failure))});
+    return problems;
 }
 
 state::VrrpStatus vrrp_status(const vrrp::Snapshot& known) {
@@ -135,6 +163,8 @@ state::RouterInstance instance(const model::VirtualRouter& router, const vrrp::R
     state::RouterInstance out;
     out.family = status.family;
     out.state = router_state(status);
+    out.fault = router_fault(status.waiting);
+    out.ignores_all_adverts = !discards_of_lone_master(status).empty();
     out.reason = reason(status);
     out.since = wall(status.since);
     out.priority = router.priority.value();
@@ -258,6 +288,11 @@ std::vector<std::string> absent_overrides(const engine::Engine& engine) {
     return out;
 }
 
+state::ServiceMode service_mode(const model::VirtualService& service) {
+    if (service.has_routes()) return service.passes_tls() ? state::ServiceMode::tls : state::ServiceMode::http;
+    return service.is_proxied() ? state::ServiceMode::tcp : state::ServiceMode::ipvs;
+}
+
 class ServiceBuilder {
 public:
     ServiceBuilder(const engine::Engine& engine, const Readings& readings)
@@ -267,14 +302,15 @@ public:
         const auto& config = *status.config;
         state::Service out;
         out.name = config.name;
-        if (const auto* address = std::get_if<Endpoint>(&config.match)) {
-            out.address = *address;
+        if (std::holds_alternative<Endpoint>(config.match)) {
+            out.addresses = addresses_of(config);
             out.protocol = model::to_string(config.protocol);
         } else {
             out.fwmark = std::get<Fwmark>(config.match).value();
         }
         out.family = config.family;
-        out.scheduler = config.has_routes() ? "routes" : config.scheduler;
+        out.mode = service_mode(config);
+        out.scheduler = config.scheduler;
         out.forward =
             config.is_proxied() && status.late != engine::Late::open ? "proxy" : model::to_string(config.forward);
         out.state = status.state;
@@ -317,13 +353,13 @@ private:
         out.state = status.state;
         out.reason = status.reason;
         out.since = wall_(status.since);
-        if (readings_.has_former_proxy && (service.scheduler == "routes" || service.forward == "proxy") &&
+        if (readings_.has_former_proxy && service.mode != state::ServiceMode::ipvs &&
             status.state == engine::ServerState::draining)
             out.reason += "; a former lvsd-proxy still has connections, and they are not counted";
         out.weight = static_cast<std::uint32_t>(status.weight);
         out.effective_weight = static_cast<std::uint32_t>(status.effective_weight);
         out.forward = service.forward == "proxy" ? service.forward : std::string(model::to_string(status.forward));
-        out.overrides = overrides(status.overrides, wall_, !readings_.cluster.members.empty());
+        out.overrides = overrides(status.overrides, wall_, has_members_);
         out.is_added = readings_.added != nullptr && !readings_.added->empty() && !status.is_sorry &&
                        readings_.added->contains({service.name, status.address});
         out.is_primary = status.role == engine::Role::primary && !status.is_leaving;
@@ -344,11 +380,12 @@ private:
             out.upper_threshold = dest->second.settings.upper_threshold;
             out.lower_threshold = dest->second.settings.lower_threshold;
             add(counters, dest->second.counters);
-            out.no_port += dest->second.no_port;
+            out.source_port_exhausted += dest->second.source_port_exhausted;
             if (readings_.failed_clients == nullptr) continue;
             const auto failures = readings_.failed_clients->of(entry->first, dest->first);
             out.unanswered += failures.unanswered;
-            out.last_no_port = std::max(out.last_no_port, wall_(failures.last_no_port));
+            out.last_source_port_exhausted =
+                std::max(out.last_source_port_exhausted, wall_(failures.last_source_port_exhausted));
         }
         out.traffic = traffic(counters);
         service.active_connections += out.active_connections;
@@ -359,6 +396,7 @@ private:
     const Readings& readings_;
     const ipvs::Table* kernel_;
     Wall wall_;
+    bool has_members_ = !readings_.cluster.members().empty();
 };
 
 }  // namespace
@@ -385,19 +423,22 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
     if (readings.vrrp) out.daemon.vrrp = vrrp_status(vrrp);
     out.routers = routers(engine.config(), vrrp, readings.faults, {readings.wall_offset_ns});
     for (const auto& router : vrrp.routers)
-        if (out.daemon.unable.empty() && !device_fault(router).empty())
-            out.daemon.unable = fmt::format("virtual router {}: {}", router.name, device_fault(router));
+        if (out.daemon.self_check_fault == state::SelfCheckFault::none && !device_fault(router).empty()) {
+            out.daemon.self_check_fault = state::SelfCheckFault::interface;
+            out.daemon.self_check_error = fmt::format("virtual router {}: {}", router.name, device_fault(router));
+        }
     const Outliers no_outliers;
     const ServiceBuilder build(engine, readings);
     out.services.reserve(engine.config().services.size());
     for (const auto* status : engine.service_list()) {
         auto& service = out.services.emplace_back(build(*status));
         const auto& config = *status->config;
-        service.guard = state::guard_of(config.proxy.rules);
+        service.access = state::access_of(config.proxy.rules);
         if (readings.proxy_totals && config.is_proxied())
             show_routes(*status, readings.proxy_totals, service,
                         readings.outliers != nullptr ? *readings.outliers : no_outliers);
-        if (readings.unheld != nullptr) service.unheld = readings.unheld->of(config);
+        if (readings.unassigned_address != nullptr)
+            service.unassigned_address = readings.unassigned_address->of(config);
         if (readings.fast_shares != nullptr) service.fast_path = readings.fast_shares->of(status->keys);
         if (readings.maglev != nullptr) service.maglev = readings.maglev->of(status->keys);
         if (readings.full_nat != nullptr && readings.full_nat->contains(config.name) &&
@@ -413,7 +454,7 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
     }
     out.daemon.absent_overrides = absent_overrides(engine);
     out.certificates = readings.certificates;
-    state::sum_up(out, with_failures_of(vrrp, readings.troubles));
+    state::sum_up(out, with_failures_of(vrrp, readings.problems));
     return out;
 }
 

@@ -26,18 +26,18 @@ struct Readings {
     bool server_traffic = true;       // as in state::Snapshot
     state::Daemon daemon{};           // the process, the checker, IPVS, and the configuration on disk
     state::Cluster cluster{};
-    state::Troubles troubles{};
+    state::Problems problems{};
     std::vector<state::Certificate> certificates{};
-    std::string export_trouble{};                 // why the routes to announce could not be written
+    std::string export_failure{};                 // why the routes to announce could not be written
     std::map<std::string, std::string> faults{};  // by tracker: the reason of its last result
     std::optional<vrrp::Snapshot> vrrp{};
     const ipvs::Table* table = nullptr;
-    const preflight::UnheldAddresses* unheld = nullptr;
+    const preflight::UnassignedAddresses* unassigned_address = nullptr;
     const FastShares* fast_shares = nullptr;
     const MaglevChecksums* maglev = nullptr;
     const FailedClients* failed_clients = nullptr;
-    const std::map<std::string, std::string>* full_nat = nullptr;  // FullNat::shown
-    const std::set<engine::ServerId>* added = nullptr;             // at run time
+    const std::map<std::string, state::FullNatStatus>* full_nat = nullptr;  // FullNat::shown
+    const std::set<engine::ServerId>* added = nullptr;                      // at run time
     std::function<const checkers::CheckInfo*(model::CheckId)> check_info{};
     ProxyTotals proxy_totals{};
     const Outliers* outliers = nullptr;

@@ -9,9 +9,9 @@
 namespace lvs::director {
 namespace {
 
-std::string fast_path_obstacle(const ipvs::FastPath& path, const firewall::Judgement& judgement) {
+std::string fast_path_blocker(const ipvs::FastPath& path, const firewall::Judgement& judgement) {
     if (path.is_off) return "`fast_path` of the service or net.ipv4.vs.fast_path turns it off";
-    if (!path.blocker.empty() && !judgement.obstacle.empty()) return judgement.obstacle;
+    if (!path.blocker.empty() && !judgement.blocker.empty()) return judgement.blocker;
     const std::string_view blocker = path.blocker;
     const auto function = blocker.substr(0, blocker.find(' '));
     const auto place = blocker.substr(function.size());
@@ -81,8 +81,8 @@ std::optional<state::FastPath> FastShares::of(const std::vector<ipvs::ServiceKey
         const auto judged = judgements_.find(key);
         const auto judgement = judged == judgements_.end() ? firewall::Judgement() : judged->second;
         if (!out) out.emplace();
-        if (out->obstacle.empty()) out->obstacle = fast_path_obstacle(found->second.path, judgement);
-        out->skips_counters = out->obstacle.empty() && (out->skips_counters || judgement.skips_counters);
+        if (out->blocker.empty()) out->blocker = fast_path_blocker(found->second.path, judgement);
+        out->skips_counters = out->blocker.empty() && (out->skips_counters || judgement.skips_counters);
         all += found->second.latest;
         fast += found->second.latest_fast;
     }

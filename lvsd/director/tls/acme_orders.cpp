@@ -20,7 +20,7 @@ constexpr Duration kMasterFirst = minutes(1);
 constexpr Duration kSharingLimit = seconds(10);                  // a member that hangs does not stop an order
 constexpr Duration kToWorkers = std::chrono::milliseconds(200);  // from a director to its lvsd-proxy
 constexpr Duration kAbandoned = AcmeOrders::kLongestOrder + minutes(1);
-constexpr std::uint32_t kMostChallenges = 8, kAttemptsBeforeAlert = 3;
+constexpr std::uint32_t kMaxChallenges = 8, kAttemptsBeforeAlert = 3;
 
 // Let's Encrypt allows five failed validations of a host in an hour. These pauses give four, or five if the
 // first attempt is interrupted.
@@ -162,7 +162,7 @@ std::optional<acme::Failed> AcmeOrders::take_reports(Time now, cluster::Replicat
             set.add(now, AcmeAccount{attempt.directory, account->key});
         }
         if (const auto* challenge = std::get_if<acme::Challenge>(&report)) {
-            if (++own_->challenges > kMostChallenges) return acme::Failed{"the CA sent too many challenges"};
+            if (++own_->challenges > kMaxChallenges) return acme::Failed{"the CA sent too many challenges"};
             set.add(now, AcmeChallenge{attempt.host, *challenge});
             own_->proceeds = now + kSharingLimit;
             deadline_ = now;  // the next facts say whether it has arrived
@@ -222,7 +222,7 @@ void AcmeOrders::advance(Time now, cluster::ReplicatedSet& set, const TlsFacts& 
 // A renewal may fail twice without an alert. But it is an alert for any reason when half of its time has passed.
 void AcmeOrders::describe(Time now, std::int64_t wall) {
     shown_.clear();
-    trouble_.clear();
+    failure_.clear();
     for (const auto& [name, host] : hosts_) {
         auto& shown = shown_.emplace_back(state::Certificate{.names = {name}});
         if (host.due > now) shown.next_order = wall_time_of(wall + std::chrono::ceil<seconds>(host.due - now).count());
@@ -239,7 +239,7 @@ void AcmeOrders::describe(Time now, std::int64_t wall) {
                 fault = fmt::format("its certificate {}{}{}", info.expires < wall ? "has expired" : "expires soon",
                                     shown.error.empty() ? "" : "; ", shown.error);
         }
-        if (trouble_.empty() && !fault.empty()) trouble_ = name + ": " + fault;
+        if (failure_.empty() && !fault.empty()) failure_ = name + ": " + fault;
     }
 }
 

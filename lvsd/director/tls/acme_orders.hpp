@@ -75,7 +75,7 @@ public:
     [[nodiscard]] const proxy::Challenges& challenges() const { return challenges_; }
     [[nodiscard]] cluster::Blob text_of(const std::string& host) const;  // null: it has no certificate
     [[nodiscard]] const std::vector<state::Certificate>& shown() const { return shown_; }
-    [[nodiscard]] const std::string& trouble() const { return trouble_; }
+    [[nodiscard]] const std::string& failure() const { return failure_; }
 
 private:
     struct Host {
@@ -113,7 +113,7 @@ private:
     Time deadline_ = Time::max();
     proxy::Challenges challenges_;
     std::vector<state::Certificate> shown_;
-    std::string trouble_;
+    std::string failure_;
 };
 
 }  // namespace lvs::director

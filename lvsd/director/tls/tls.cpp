@@ -173,9 +173,9 @@ std::map<std::string, state::WallTime> Tls::expiries() const {
     return out;
 }
 
-void Tls::add_troubles(state::Troubles& out) const {
-    out.certificate = faults_.empty() ? "" : *faults_.begin();
-    out.acme = orders_.trouble();
+void Tls::add_problems(state::Problems& out) const {
+    if (!faults_.empty()) out.push_back({state::Cause::certificate, *faults_.begin()});
+    add_error(out, state::Cause::acme, orders_.failure());
 }
 
 std::vector<proxy::Service> Tls::complete(std::vector<proxy::Service> services, const model::Config& config) const {

@@ -45,7 +45,7 @@ public:
     [[nodiscard]] const AcmeJob* job() const { return orders_.job(); }
     [[nodiscard]] const std::vector<state::Certificate>& shown() const { return shown_; }
     [[nodiscard]] std::map<std::string, state::WallTime> expiries() const;  // by file, or by "acme:HOST"
-    void add_troubles(state::Troubles& out) const;
+    void add_problems(state::Problems& out) const;
 
 private:
     void describe(std::vector<events::Event>& events);

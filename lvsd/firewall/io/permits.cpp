@@ -68,7 +68,7 @@ private:
     static Round failure(const std::vector<Path>& paths, const Error& error) {
         Judgements out;
         for (const auto& path : paths)
-            out[path.service].obstacle = "lvsd cannot judge the firewall: " + to_string(error);
+            out[path.service].blocker = "lvsd cannot judge the firewall: " + to_string(error);
         return {.judgements = std::move(out)};
     }
 
@@ -94,7 +94,7 @@ private:
         return family_ != 0 && ask(LVSD_IPVS_CMD_GET_FIREWALL, nothing, take) == 0 ? out : std::nullopt;
     }
 
-    // Judges only the new paths. One server with an obstacle stops its whole service.
+    // Judges only the new paths. One server with a blocker stops its whole service.
     Judgements update(const std::vector<Path>& paths) {
         const Tracking tracking{.is_on = (state_.flags & LVSD_IPVS_FIREWALL_TRACKED) != 0,
                                 .is_loose = (state_.flags & LVSD_IPVS_FIREWALL_LOOSE) != 0};
@@ -111,10 +111,9 @@ private:
 
     static void put_permit(codec::Writer& out, const Path& path, const Judgement& judgement) {
         const auto method = model::is_nat(path.forward) ? model::Forward::nat : path.forward;
-        const lvsd_ipvs_permit permit{
-            .least_port = judgement.obstacle.empty() ? judgement.least_port : std::uint16_t{0},
-            .method = static_cast<std::uint8_t>(method),
-            .fullnat = path.forward == model::Forward::fullnat};
+        const lvsd_ipvs_permit permit{.least_port = judgement.blocker.empty() ? judgement.least_port : std::uint16_t{0},
+                                      .method = static_cast<std::uint8_t>(method),
+                                      .fullnat = path.forward == model::Forward::fullnat};
         const auto service = out.begin(LVSD_IPVS_ATTR_SERVICE);
         codec::put_key(out, path.service);
         out.end(service);

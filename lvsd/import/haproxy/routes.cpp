@@ -135,9 +135,9 @@ public:
             for (const auto& rule : *rules)
                 if (rule.kind == Rule::Kind::track) first.tracks.emplace(rule.name, &rule);
         // Independent rules multiply. So many routes would be no use to anybody.
-        const auto most = std::min(kMaxRoutes, 250 + 4 * (frontend_.request_rules.size() + frontend_.switches.size()));
+        const auto max = std::min(kMaxRoutes, 250 + 4 * (frontend_.request_rules.size() + frontend_.switches.size()));
         for (std::size_t branches = 0; !stack_.empty(); ++branches) {
-            if (branches == kMaxBranches || done_.size() == most) {
+            if (branches == kMaxBranches || done_.size() == max) {
                 scope_.unsafe(frontend_.head->place, "the rules need too many routes; the rest is left out");
                 break;
             }
@@ -217,7 +217,7 @@ private:
     }
 
     // Why no route can make this test here. Empty: one can.
-    std::string obstacle_to(const Test& test, const Walk& walk) const {
+    std::string blocker_of(const Test& test, const Walk& walk) const {
         if (test.kind == Kind::unknown) return test.doubt;
         if (is_counter({test})) return "lvsd has no limit like this one";
         if (test.kind != Kind::requests || (!test.set.match.snis.empty() && reads_ != Reads::hello) ||
@@ -240,7 +240,7 @@ private:
     std::optional<bool> fixed_value(const Literal& literal, const Walk& walk, const Rule& rule) const {
         const auto& test = literal.test;
         if (const auto value = constant_of(test, bind_, reads_)) return value;
-        if (const auto why = obstacle_to(test, walk); !why.empty()) {
+        if (const auto why = blocker_of(test, walk); !why.empty()) {
             doubt(rule, why + ", so the condition counts as false", is_safe(literal, rule, true));
             return false;
         }

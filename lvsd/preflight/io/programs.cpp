@@ -47,7 +47,7 @@ bool has_execute_bit(const struct stat& info, const User& user) {
 }
 
 // Why the program cannot run. Empty if it can, or if the caller lacks the permission to find out.
-std::string trouble_with(const std::string& program, const User& user) {
+std::string problem_with(const std::string& program, const User& user) {
     std::filesystem::path part;
     for (const auto& name : std::filesystem::path(program)) {
         part /= name;
@@ -67,9 +67,9 @@ std::string trouble_with(const std::string& program, const User& user) {
 
 // The text of the program if it is a script, otherwise its command line.
 std::string text_of(const std::vector<std::string>& argv) {
-    constexpr std::uintmax_t kMost = 65536;
+    constexpr std::uintmax_t kMax = 65536;
     std::error_code error;
-    if (std::filesystem::file_size(argv.front(), error) <= kMost && !error)
+    if (std::filesystem::file_size(argv.front(), error) <= kMax && !error)
         if (const auto text = read_file(argv.front()); text && text->starts_with("#!")) return *text;
     return fmt::format("{}", fmt::join(argv, " "));
 }
@@ -80,8 +80,8 @@ public:
 
     void check(const std::string& where, const std::vector<std::string>& argv, const User& user) {
         if (argv.empty() || argv.front().empty()) return;
-        if (const auto trouble = trouble_with(argv.front(), user); !trouble.empty())
-            out_.push_back({path_, 0, 0, fmt::format("{}: {}", where, trouble)});
+        if (const auto failure = problem_with(argv.front(), user); !failure.empty())
+            out_.push_back({path_, 0, 0, fmt::format("{}: {}", where, failure)});
     }
 
     void check_tracker(const model::Tracker& tracker, const User& user) {

@@ -23,7 +23,7 @@ namespace lvs::proxy {
 namespace {
 
 constexpr int kBacklog = 4096;
-constexpr unsigned kMostDefaultWorkers = 16;
+constexpr unsigned kMaxDefaultWorkers = 16;
 constexpr Duration kDropAlert = std::chrono::minutes(10);  // how long the alert for dropped log lines lasts
 
 Supervisor::Program program_of(const ProxyManager::Options& options) {
@@ -82,7 +82,7 @@ ProxyManager::ProxyManager(asio::io_context& io, Options options, Callbacks call
 ProxyManager::~ProxyManager() = default;
 
 void ProxyManager::set_workers(unsigned count) {
-    worker_count_ = count != 0 ? count : std::min(usable_processors(), kMostDefaultWorkers);
+    worker_count_ = count != 0 ? count : std::min(usable_processors(), kMaxDefaultWorkers);
 }
 
 void ProxyManager::open_memory() {
@@ -286,7 +286,7 @@ void ProxyManager::set_ticket_secrets(std::vector<std::string> secrets) {
         send_command(*worker, wire::encode(tickets_));
 }
 
-std::string ProxyManager::obstacle() const {
+std::string ProxyManager::error() const {
     for (const auto& [address, error] : refused_)
         if (!optional_.contains(address)) return "lvsd-proxy cannot " + error;
     const bool is_failing = !services_.empty() && std::ranges::all_of(workers_, &Supervisor::is_failing);
@@ -404,7 +404,7 @@ void ProxyManager::note_needs(const std::vector<Service>& services) {
     if (logs != log_paths_) reopen_logs();
 }
 
-std::string ProxyManager::trouble() const {
+std::string ProxyManager::resource_error() const {
     for (const auto* error : {&socket_error_, &folder_error_, &log_error_})
         if (!error->empty()) return "cannot " + *error;
     if (dropped_lines_ != 0 && monotonic_now() - last_drop_ < kDropAlert)

@@ -70,7 +70,7 @@ public:
     // The error of an address that cannot be listened on, or empty. configure() tries again.
     [[nodiscard]] std::string refusal() const { return refused_.empty() ? "" : refused_.begin()->second; }
     // Why clients get no answer: an address cannot be listened on, or all workers keep failing. Empty: neither.
-    [[nodiscard]] std::string obstacle() const;
+    [[nodiscard]] std::string error() const;
     // Opens the access logs anew, because one may have been rotated. Call it every second.
     void reopen_logs();
     // `former`: the processes of former lvsd that still run. Call it every second.
@@ -79,7 +79,7 @@ public:
     [[nodiscard]] bool counts_all_of(const std::vector<std::uint32_t>& former) const;
     [[nodiscard]] bool shares_memory_with(std::uint32_t pid) const;  // only then its sessions can be ended
     // The error of a log, a folder or a socket that the workers need, or empty.
-    [[nodiscard]] std::string trouble() const;
+    [[nodiscard]] std::string resource_error() const;
     // The active requests of a server include those that came through a removed service.
     [[nodiscard]] StatsTable::Total total(const std::string& service, std::uint64_t part) const;
     [[nodiscard]] const std::map<Endpoint, Fd>& listeners() const { return listeners_; }

@@ -55,7 +55,7 @@ struct ChildFiles {
     int input;
     int output;
     int errors;
-    int trouble;  // the child writes its errno here if it cannot exec
+    int exec_error;  // the child writes its errno here if it cannot exec
 };
 
 // The first of these names that exists; otherwise null and errno.
@@ -107,14 +107,14 @@ bool prepare(const Command& command, const ChildFiles& files, pid_t runner) {
         execve(argv[0], argv.data(), exec_words(environment).data());
     }
     const int error = errno;
-    static_cast<void>(!write(files.trouble, &error, sizeof error));
+    static_cast<void>(!write(files.exec_error, &error, sizeof error));
     _exit(127);
 }
 
 // Keeps the first line, too: a check script gives its weight there.
-void append_tail(std::string& tail, std::string_view more, std::size_t most) {
+void append_tail(std::string& tail, std::string_view more, std::size_t max) {
     tail += more;
-    if (tail.size() <= std::max(most, CommandEnd::kMaxTail)) return;
+    if (tail.size() <= std::max(max, CommandEnd::kMaxTail)) return;
     constexpr auto kHalf = CommandEnd::kMaxTail / 2;
     const auto first_line = tail.find('\n');
     auto kept = tail.substr(0, first_line <= kHalf ? first_line : kHalf - CommandEnd::kCut.size());
@@ -123,13 +123,13 @@ void append_tail(std::string& tail, std::string_view more, std::size_t most) {
     tail.replace(0, tail.size() - (CommandEnd::kMaxTail - kept.size()), kept);
 }
 
-void read_tail(Descriptor& pipe, std::string& tail, std::size_t most = 0) {
+void read_tail(Descriptor& pipe, std::string& tail, std::size_t max = 0) {
     std::array<char, 4096> buffer;
     for (int reads = 0; pipe.is_open() && reads < kMaxReads; ++reads) {
         const auto size = read(pipe.native_handle(), buffer.data(), buffer.size());
         if (size < 0 && errno == EAGAIN) return;
         if (size <= 0) return pipe.close();
-        append_tail(tail, {buffer.data(), static_cast<std::size_t>(size)}, most);
+        append_tail(tail, {buffer.data(), static_cast<std::size_t>(size)}, max);
     }
 }
 
@@ -143,7 +143,7 @@ struct Jobs::Job {
     pid_t pid = 0;
     Descriptor output;
     Descriptor errors;
-    Fd trouble{};
+    Fd exec_error{};
     Descriptor process;  // pidfd
     Time started{};
     Time deadline{};
@@ -183,15 +183,15 @@ void Jobs::start(std::uint32_t id, const Command& command, Time now) {
 Result<void> Jobs::launch(Job& job, const Command& command) {
     auto output = make_pipe();
     auto errors = make_pipe();
-    auto trouble = make_pipe();
+    auto exec_error = make_pipe();
     const Fd input(::open("/dev/null", O_RDONLY | O_CLOEXEC));
-    if (!output || !errors || !trouble || !input) return fail_errno(errno, "pipe");
+    if (!output || !errors || !exec_error || !input) return fail_errno(errno, "pipe");
     const auto runner = getpid();
     job.pid = fork();
     if (job.pid < 0) return fail_errno(errno, "fork");
     if (job.pid == 0)
-        be_child(command, {input.get(), output->write.get(), errors->write.get(), trouble->write.get()}, runner);
-    job.trouble = std::move(trouble->read);
+        be_child(command, {input.get(), output->write.get(), errors->write.get(), exec_error->write.get()}, runner);
+    job.exec_error = std::move(exec_error->read);
     Fd process(static_cast<int>(syscall(SYS_pidfd_open, job.pid, 0)));
     if (!process) return fail_errno(errno, "pidfd_open");
     auto error = adopt(job.process, process);
@@ -254,7 +254,7 @@ void Jobs::report(Job& job, CommandEnd::How how, int number, Time now) {
     job.end.number = job.is_killed ? 0 : number;
     job.end.took = now - job.started;
     int error = 0;
-    if (read(job.trouble.get(), &error, sizeof error) == sizeof error) {
+    if (read(job.exec_error.get(), &error, sizeof error) == sizeof error) {
         job.end.how = CommandEnd::How::not_started;
         job.end.number = error;
     }

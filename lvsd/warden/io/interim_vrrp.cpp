@@ -32,7 +32,7 @@ void InterimVrrp::take(std::uint8_t kind, std::vector<Fd> fds) {
     auto loaded =
         config::parse(std::string_view(text).substr(0, text.find(kStateFollows)), "the virtual routers of lvsd", {});
     for (const auto& error : loaded.diagnostics)
-        log(Level::error, ev::vrrp_trouble, "the warden cannot read " + config::to_string(error));
+        log(Level::error, ev::vrrp_problem, "the warden cannot read " + config::to_string(error));
     config_ = std::move(loaded.config).value_or(model::Config{});
 }
 
@@ -45,7 +45,7 @@ void InterimVrrp::begin(Duration lease, pid_t parent) {
     // lvsd has died while two wardens had the handoff. The other one runs the routers, and waits for the next lvsd.
     if (!started && started.error().code == std::errc::address_in_use) return handoff_.clear();
     if (!started)
-        log(Level::error, ev::vrrp_trouble, "the warden cannot run the virtual routers: " + to_string(started.error()));
+        log(Level::error, ev::vrrp_problem, "the warden cannot run the virtual routers: " + to_string(started.error()));
     log(Level::notice, ev::stop, sentence());
 }
 
@@ -82,13 +82,13 @@ std::string InterimVrrp::sentence() const {
         left);
 }
 
-void InterimVrrp::serve(Duration most) {
+void InterimVrrp::serve(Duration max) {
     std::vector<pollfd> waiters;
     for (const auto& caller : callers_)
         waiters.push_back({.fd = caller.get(), .events = POLLIN, .revents = 0});
     if (is_active()) waiters.push_back({.fd = handoff_[kControlSocket].get(), .events = POLLIN, .revents = 0});
-    if (is_active()) most = std::clamp(lease_->end() - monotonic_now(), Duration{}, most);
-    ::poll(waiters.data(), waiters.size(), milliseconds_of(most));
+    if (is_active()) max = std::clamp(lease_->end() - monotonic_now(), Duration{}, max);
+    ::poll(waiters.data(), waiters.size(), milliseconds_of(max));
     if (!is_active()) return;
     accept();
     std::erase_if(callers_, [this](const Fd& caller) { return !listen_to(caller); });
@@ -104,7 +104,7 @@ void InterimVrrp::serve(Duration most) {
 
 void InterimVrrp::lower_priorities() {
     if (vrrp_) vrrp_->lower_priorities();
-    log(Level::error, ev::director_unable,
+    log(Level::error, ev::self_check,
         "lvsd has not started again, and nobody serves the services with routes; another director takes over if it "
         "can");
 }
@@ -143,7 +143,7 @@ void InterimVrrp::log_events() {
         const auto what = is_state
                               ? fmt::format("is {}: {}", to_string(event.to), vrrp::explain(event.reason, event.other))
                               : describe(event, nullptr);
-        log(Level::warning, is_state ? ev::vrrp_state : ev::vrrp_trouble,
+        log(Level::warning, is_state ? ev::vrrp_state : ev::vrrp_problem,
             fmt::format("while lvsd is away, virtual router {} {}", event.router, what));
     }
 }

@@ -15,7 +15,7 @@ public:
     [[nodiscard]] bool is_active() const { return !handoff_.empty(); }
     [[nodiscard]] bool has_lowered_priorities() const { return lease_ && lease_->has_lowered(); }  // no proxy has come
     [[nodiscard]] bool is_released() const { return lease_ && lease_->is_released(); }             // by the next lvsd
-    void serve(Duration most);  // serves callers; stops the routers when the lease is over
+    void serve(Duration max);  // serves callers; stops the routers when the lease is over
 
 private:
     [[nodiscard]] Result<void> start_routers(Duration lease, pid_t parent);

@@ -157,7 +157,7 @@ timeout = "{CHECK_TIMEOUT_S * 1000:g}ms", rise = 1, fall = {FALL} }}
         state = json.loads(text)
         roles = [instance["state"] for router in state["routers"] for instance in router["instances"]]
         servers = {self.by_address.get(server["address"], server["address"]): server["state"]
-                   for service in state["services"] for server in service["servers"] if not server["is_sorry"]}
+                   for service in state["services"] for server in service["servers"] if not server["sorry"]}
         return View(roles[0] if roles else "unknown", servers)
 
 

@@ -143,9 +143,9 @@ service_defaults = {{ scheduler = "{scheduler}", check = {{ kind = "http", port 
         for director in self.directors:
             status = director.status()
             roles += [instance["state"] for instance in status["routers"][0]["instances"]]
-            cluster, alerts = status["cluster"], status["daemon"]["concerns"]
-            assert [(peer["ready"], peer["same_config"]) for peer in cluster["peers"]] == [(True, True)], cluster["peers"]
-            assert [member["connected"] for member in cluster["members"]] == [True], cluster["members"]
+            cluster, alerts = status["cluster"], status["daemon"]["alerts"]
+            assert [(peer["ready"], peer["same_config"]) for peer in cluster["directors"]] == [(True, True)], cluster["directors"]
+            assert [each["member"] and each["member"]["connected"] for each in cluster["directors"]] == [True], cluster["directors"]
             assert all(self.dead and alert["kind"] == "server-down" for alert in alerts), alerts
             for server in (server for service in status["services"] for server in service["servers"]):
                 name = name_of[server["address"].partition(":")[0]]

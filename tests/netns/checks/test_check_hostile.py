@@ -78,7 +78,7 @@ check = {{ {check}, interval = "{1000 + number}ms", timeout = "1s", rise = 1, fa
         assert check["failures"] == check["runs"], (name, check)
         assert check["latency_us"] < 30_000_000, (name, check)
     assert most < 40
-    assert director.status()["daemon"]["worker"]["restarts"] == 0
+    assert director.status()["daemon"]["checker"]["restarts"] == 0
 
 
 def test_memory_that_silent_servers_took_is_given_back(make_cluster):

@@ -45,12 +45,12 @@ def wait_states(director, **wanted) -> None:
 
 
 def alerts(director, *kinds) -> list[dict]:
-    return [each for each in director.status()["daemon"]["concerns"] if each["kind"] in kinds]
+    return [each for each in director.status()["daemon"]["alerts"] if each["kind"] in kinds]
 
 
 def repeat(director, server: str):
     """Runs the command that the alert of this server suggests."""
-    command = next(each["command"] for each in alerts(director, "server-down") if server in each["what"])
+    command = next(each["command"] for each in alerts(director, "server-down") if server in each["summary"])
     return command, director.node.run(["sh", "-c", command], check=False)
 
 
@@ -87,7 +87,7 @@ def test_postgres_and_a_promotion(folder, cluster):
     assert not [each for each in shown if SECRET in each or NEXT_SECRET in each]
 
     _databases.psql(s2, "select pg_promote()")
-    assert "of one" in wait_for(lambda: alerts(director, "two-primaries"), 30, "both are primary")[0]["what"]
+    assert "of one" in wait_for(lambda: alerts(director, "two-primaries"), 30, "both are primary")[0]["summary"]
     wait_states(director, one="up: up standby")
     primary.stop(timeout=60)
     wait_states(director, one="degraded: down up")

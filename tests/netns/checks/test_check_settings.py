@@ -173,7 +173,7 @@ def test_workers_share_the_checks_and_one_may_die(cluster, listener):
             for number in range(1, 9))
 
     def worker():
-        return director.status()["daemon"]["worker"]
+        return director.status()["daemon"]["checker"]
 
     def all_up():
         return {check_of(director, f"s{number}")["state"] for number in range(1, 9)} == {"up"}

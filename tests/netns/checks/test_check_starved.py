@@ -43,7 +43,7 @@ check = {{ kind = "http", path = "/{number}", interval = "100ms", timeout = "{TI
         wait_for(lambda: all(check["last_run_us"] > last for check, last in zip(self.checks(), before)), 30, "the checks go on")
         for check in self.checks():
             assert [change["state"] for change in check["history"]] == ["up"], check
-        assert self.director.status()["daemon"]["worker"]["restarts"] == 0, self.director.log()
+        assert self.director.status()["daemon"]["checker"]["restarts"] == 0, self.director.log()
 
 
 def seconds_without_processor(pid):

@@ -114,7 +114,7 @@ def test_a_director_that_cannot_balance_leaves_it_to_others(cluster):
     director = Director(node, ANNOUNCE + balanced).start()
     wait_for(lambda: signals(node) == {VIP: (1000, 109)}, 60, "others are preferred")
     wait_for(lambda: level(director) == "announced, low preference", 20, "the status says it")
-    assert director.status()["daemon"]["unable"]
+    assert director.status()["daemon"]["self_check_error"]
 
 
 def test_the_table_has_only_routes_of_ours_changed(cluster):

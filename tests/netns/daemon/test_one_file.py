@@ -21,7 +21,7 @@ def test_one_file_gives_each_director_its_own_settings(make_cluster):
     wait_for(lambda: instance(second)["adverts_sent"] > 8, 20, "an address without an answer would be reported by now")
     assert instance(second)["priority"] == 150
     for director in (first, second):
-        wait_for(lambda: director.status()["cluster"]["warnings"] == [], 20, "no warning")
+        wait_for(lambda: not {"cluster", "two-masters"} & {alert["kind"] for alert in director.status()["daemon"]["alerts"]}, 20, "no warning")
         assert not instance(director)["ignored"]
     checked = d1.run(["lvsd", "--check", "--config", first.config, "--name", "lb-c"])
     assert 'this director is "lb-c" and has no [director.NAME]' in checked.stderr

@@ -45,8 +45,8 @@ def test_a_healthy_pair_knows_each_other(cluster):
     first, second = start_pair(cluster)
     says(first, "\nlb-b backup, ready, same configuration\n", "the cluster link is not authenticated")
     says(second, "\nlb-a master, ready, same configuration\n")
-    peer = second.status()["cluster"]["peers"][0]
-    assert peer["ways"][0]["address"] == cluster["d1"].address() and peer["ways"][0]["interface"] == "eth0"
+    peer = second.status()["cluster"]["directors"][0]
+    assert peer["paths"][0]["address"] == cluster["d1"].address() and peer["paths"][0]["interface"] == "eth0"
     assert second.stop() == 0
     says(first, "lvsd on lb-b was stopped")
     assert "lb-b is gone" not in first.log()
@@ -71,7 +71,7 @@ def test_two_masters_are_named_on_both(cluster):
     wait_for(lambda: holds(cluster["d1"]) and holds(cluster["d2"]), 20, "both hold the address")
     says(first, "TWO MASTERS: lb-a and lb-b reach each other on eth0 but get no adverts of web")
     says(second, "TWO MASTERS: lb-b and lb-a reach each other on eth0 but get no adverts of web")
-    assert first.status()["cluster"]["peers"][0]["contested"] == ["web"]
+    assert first.status()["cluster"]["directors"][0]["contested"] == ["web"]
     for node in (cluster["d1"], cluster["d2"]):
         node.run(["iptables", "-F", "INPUT"])
     wait_master(cluster["d1"], cluster["d2"])
@@ -136,7 +136,7 @@ def test_only_the_right_key_is_heard(cluster, tmp_path):
     second.accept(named("lb-b", 100))
     for director in (first, second):
         says(director, "has another key for the cluster link, so a failover may break connections")
-        wait_for(lambda one=director: one.status()["cluster"]["peers"] == [], 20, "the other director is not called gone")
+        wait_for(lambda one=director: all(each["state"] == "unknown" for each in one.status()["cluster"]["directors"]), 20, "the other director is not called gone")
 
 
 def test_two_clusters_on_one_network_ignore_each_other(cluster):
@@ -146,11 +146,11 @@ def test_two_clusters_on_one_network_ignore_each_other(cluster):
     second = Director(cluster["d2"], apart).start()
     for director in (first, second):
         wait_for(lambda one=director: one.status().get("cluster", {}).get("ignored", {}).get("cluster"), 20, "it hears the other")
-        assert director.status()["cluster"]["peers"] == []
+        assert director.status()["cluster"]["directors"] == []
     second.accept(named("lb-b", 100))
     says(first, "lb-b backup, ready, same configuration", deadline=20)
     second.accept(apart)
-    wait_for(lambda: first.status()["cluster"]["peers"] == second.status()["cluster"]["peers"] == [], 20, "they forget each other")
+    wait_for(lambda: first.status()["cluster"]["directors"] == second.status()["cluster"]["directors"] == [], 20, "they forget each other")
 
 
 def test_peers_without_multicast(cluster):

@@ -44,7 +44,7 @@ def test_plan_and_apply_show_the_warnings_of_the_file(make_cluster):
 
 def test_without_a_cluster_a_command_names_the_director_that_lacks_it(make_cluster):
     first, _ = (Member(node, config()).start() for node in make_cluster(NETWORK).with_role(topology.DIRECTOR))
-    wait_for(lambda: first.status()["cluster"]["peers"], 20, "the directors know each other")
+    wait_for(lambda: first.status()["cluster"]["directors"], 20, "the directors know each other")
     for words in (["weight", SERVER, "2"], ["apply"]):
         assert "only this director has the change. Repeat it on d2" in first.lvsctl(*words).stderr
         assert first.lvsctl(*words, "--local").stderr == ""

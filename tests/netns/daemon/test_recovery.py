@@ -54,8 +54,8 @@ def rebuild(member):
     return member.start()
 
 
-def alerts(member, field="evidence"):
-    return "\n".join(each[field] for each in member.status()["daemon"]["concerns"])
+def alerts(member, field="detail"):
+    return "\n".join(each[field] for each in member.status()["daemon"]["alerts"])
 
 
 def start_with(member, *prefix, name=None):
@@ -84,7 +84,7 @@ def test_a_join_in_the_wrong_direction_needs_force_and_is_not_advised(cluster):
     second.lvsctl("weight", SERVER, "5")
     rebuild(first)
     for member in (first, second):
-        wait_for(lambda: "another key" in alerts(member, "what"), 20, "it hears the other one")
+        wait_for(lambda: "another key" in alerts(member, "summary"), 20, "it hears the other one")
     advice = [each.lvsctl("doctor", check=False).stdout for each in (first, second)]
     said = second.join(first.invitation(), status=1)
     assert all(each in said for each in ("its history", "overrides", "private keys", "--force"))
@@ -164,7 +164,7 @@ def test_a_damaged_key_is_an_alert_until_a_join(cluster, router):
     assert second.stop() == 0
     (second.state / "cluster.key").write_text("")
     second.start()
-    assert "cluster.key has 0 characters" in alerts(second) + alerts(second, "what")
+    assert "cluster.key has 0 characters" in alerts(second) + alerts(second, "summary")
     second.join(first.invitation())
     wait_for(lambda: first.alerts() == second.alerts() == [], 20, "both are well")
 
@@ -214,7 +214,7 @@ def test_a_clone_is_no_member_until_it_joins(cluster, new):
         prefix = ["unshare", "--mount", "sh", "-c", 'mount --bind id /etc/machine-id && exec "$@"', "sh"]
     for _ in range(2):
         start_with(clone, *prefix)
-        assert not clone.json("cluster")["replicates"] and "is a clone" in alerts(clone, "what")
+        assert not clone.json("cluster")["replicates"] and "is a clone" in alerts(clone, "summary")
         clone.lvsctl("weight", SERVER, "5")
         assert clone.stop() == 0
     start_with(clone, *prefix)

@@ -52,7 +52,7 @@ def plan(director, text):
 
 
 def alerts(director):
-    return {alert["kind"] for alert in director.status()["daemon"]["concerns"]}
+    return {alert["kind"] for alert in director.status()["daemon"]["alerts"]}
 
 
 def open_request(director):
@@ -133,7 +133,7 @@ def test_a_failover_outlives_a_reload_that_starts_the_router_again(make_cluster)
     first.accept(config(150, interval=STEADY, extra=f'source4 = "{first.node.address()}"'))
     wait_for(lambda: first.log().count("from=initialize to=backup") == 2, 20, "the router has started again")
     wait_for(lambda: instance(first)["state"] == "master" or instance(first)["adverts_received"] > 4, 20, "it could have preempted")
-    assert instance(first)["yields"] and holds(second.node)
+    assert instance(first)["preempt_suspended"] and holds(second.node)
 
 
 def test_a_rename_keeps_the_role_and_the_hold(node):
@@ -254,7 +254,7 @@ def test_the_metrics_need_a_free_port(director):
 
 def test_a_service_or_route_whose_servers_have_no_weight_raises_an_alert(director):
     def shown():
-        return [alert["what"] for alert in director.status()["daemon"]["concerns"]]
+        return [alert["summary"] for alert in director.status()["daemon"]["alerts"]]
 
     ctl(director, "weight", f"web/{SERVER}", "0")
     wait_for(lambda: shown() == ["service web has no server for its clients"], 20, "the alert")
@@ -374,7 +374,7 @@ def test_routers_that_cannot_start_raise_an_alert(director):
         wait_for(lambda: "another lvsd runs" in director.screen(), 20, "the alert")
     assert ctl(director, "apply").returncode == 0
     director.wait_routers("master")
-    assert "router-waiting" not in alerts(director)
+    assert "router-fault" not in alerts(director)
 
 
 def test_a_stop_does_not_wake_the_warden(node):

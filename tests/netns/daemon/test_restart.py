@@ -49,7 +49,7 @@ def test_addresses_routes_and_devices_stay(cluster, end):
     hears_adverts(second, 2)
     assert changes.removed() == []
     assert (instance(second)["state"], instance(second)["transitions"]) == ("backup", 0)
-    assert instance(first)["transitions"] == before and "trouble" not in first.log()
+    assert instance(first)["transitions"] == before and "problem" not in first.log()
     wait_for(lambda: len(wardens(node)) == 1, 10, "the old warden has ended")
 
     assert first.stop() == 0  # it has taken all of them as its own

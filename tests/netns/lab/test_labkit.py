@@ -327,9 +327,9 @@ def test_contributors_install_what_the_lab_builds_with():
 
 STATE = {
     "routers": [{"name": "web", "instances": [{"family": "ipv4", "state": "master"}]}],
-    "services": [{"servers": [{"address": "10.77.0.11:80", "is_sorry": False, "state": "up"},
-                              {"address": "10.77.0.12:80", "is_sorry": False, "state": "down"},
-                              {"address": "10.77.0.9:80", "is_sorry": True, "state": "standby"}]}],
+    "services": [{"servers": [{"address": "10.77.0.11:80", "sorry": False, "state": "up"},
+                              {"address": "10.77.0.12:80", "sorry": False, "state": "down"},
+                              {"address": "10.77.0.9:80", "sorry": True, "state": "standby"}]}],
 }
 
 

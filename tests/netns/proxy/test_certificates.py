@@ -59,7 +59,7 @@ def listed(director):
 
 
 def alerts(director):
-    return {each["kind"]: each["evidence"] for each in director.status()["daemon"]["concerns"]}
+    return {each["kind"]: each["detail"] for each in director.status()["daemon"]["alerts"]}
 
 
 def fail_over(first, second):
@@ -103,7 +103,7 @@ def test_the_last_file_on_any_director_counts_on_both(cluster):
     first, second = start_pair(cluster, service(OWN_FILES))
     client = Client(cluster["c1"], VIP)
     wait_for(lambda: client.certificate(WWW) == www, 20, "the master uses the file of the backup")
-    assert not {"own-certificate", "unable"} & set(alerts(first)) and listed(first)[WWW]["director"] == "d2"
+    assert not {"own-certificate", "self-check"} & set(alerts(first)) and listed(first)[WWW]["director"] == "d2"
     shorter = put_file(cluster["d1"], WWW, days=30)
     first.accept(first.config.read_text())
     wait_for(lambda: f"certificate-renewed: a new certificate for {WWW}" in second.log(), 20, "the backup has the new file")
@@ -118,7 +118,7 @@ def test_an_apply_needs_the_file_only_where_it_runs(cluster):
     put_file(first.node, WWW)
     first.config.write_text(service(OWN_FILES))
     first.lvsctl("apply")
-    assert listed(second)[WWW]["director"] == "d1" and not {"own-certificate", "unable"} & set(alerts(second))
+    assert listed(second)[WWW]["director"] == "d1" and not {"own-certificate", "self-check"} & set(alerts(second))
     check = ["lvsd", "--check", "--config", second.config, "--state-dir", second.state]
     wait_for(lambda: "no such file" not in second.node.run(check).stderr, 10, "lvsd --check knows the stored certificate")
     assert "no such file" in second.node.run([*check[:-1], second.node.directory]).stderr
@@ -158,7 +158,7 @@ def test_an_order_outlives_its_director_and_a_refused_host_blocks_no_other(clust
     wait_for(lambda: not folder.exists(), 10, "the keys of the order are removed")
     wait_for(lambda: client.certificate(WWW), 60, "the other director has finished the order")
     assert listed(second)[WWW]["director"] == "d2" and pebble.process.output().count("accounts in memory") == 1
-    assert f"{refused}: the CA says:" in alerts(second)["acme"] and "unable" not in alerts(second)
+    assert f"{refused}: the CA says:" in alerts(second)["acme"] and "self-check" not in alerts(second)
 
 
 @pytest.mark.long
@@ -194,7 +194,7 @@ def test_a_ca_that_is_down_is_an_alert_and_a_restart_does_not_ask_again(cluster)
     pebble.process.stop(signal.SIGKILL)
     first, second = start_pair(cluster, acme(pebble))
     wait_for(lambda: pebble.directory in alerts(second).get("acme", ""), 40, "the backup has the alert")
-    assert "unable" not in alerts(first) and first.log().count("certificate-failed") == 1
+    assert "self-check" not in alerts(first) and first.log().count("certificate-failed") == 1
     first.restart()
     routers.wait_resumed(first)
     assert 30 < listed(first)[WWW]["next_order_us"] / 1e6 - time.time() < 62 and not first.children("lvsd-acme")

@@ -258,7 +258,7 @@ def test_metrics_status_trace_and_log(cluster):
     curl(cluster, "-H", "Host: a.org", f"http://{VIP}/api/[1-7]")
     lines = {'lvsd_route_requests_total{service="site",route="*.org/api/",status="2xx"} 7',
              'lvsd_route_duration_seconds_count{service="site",route="*.org/api/"} 7', 'lvsd_service_connections_total{service="site"} 1',
-             f'lvsd_server_connections_total{{service="site",server="{S2}:80"}} 7', 'lvsd_concern{kind="own-certificate",urgent="no"} 1'}
+             f'lvsd_server_connections_total{{service="site",server="{S2}:80"}} 7', 'lvsd_alert{kind="own-certificate",urgent="no"} 1'}
     wait_for(lambda: lines <= set(metrics(director).splitlines()), 20, "the metrics count the requests")
     expiry = float(re.search(r"^lvsd_certificate_expiry_timestamp_seconds\S+ (\S+)", metrics(director), re.MULTILINE)[1])
     assert round((expiry - time.time()) / 86400) == 10

@@ -331,7 +331,7 @@ def test_all_addresses_both_families_and_the_proxy_protocol(rig):
     assert rig.accept()[1].recv(200) == header
     assert "lvsd-proxy takes it" in rig.lvsctl("trace", C1.address(), f"{VIP}:5432")
     assert "tcp *:5432" in director.screen("db") and "listen-failed" not in director.log()
-    assert not director.status()["daemon"]["concerns"]
+    assert not director.status()["daemon"]["alerts"]
     with pytest.raises(OSError, match="in use"):
         rig.cluster["d1"].in_namespace(lambda: socket.create_server((VIP, 5433), reuse_port=True))
 

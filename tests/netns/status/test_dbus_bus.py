@@ -31,7 +31,8 @@ def test_busctl_reads_everything(start_demo):
     check = demo.busctl("introspect", NAME, f"{SERVER}/check/1")
     assert re.search(r"\.Target\s+property\s+s\s+\"http://10\.0\.0\.1/health\"\s+emits-change", check), check
     assert demo.busctl("get-property", NAME, SERVER, f"{NAME}.RealServer", "Overrides") == \
-        'a(sustt) 1 "weight" 10 "half its memory is gone" 1700003600000000 0\n'
+        'aa{sv} 1 6 "kind" s "weight" "weight" u 10 "reason" s "half its memory is gone" "expires_us" t 1700003600000000 ' \
+        '"deadline_us" t 0 "local" b false\n'
     assert re.search(r"\.Describe\s+method\s+-\s+s", demo.busctl("introspect", NAME, BASE))
 
 
@@ -43,25 +44,80 @@ def test_gdbus_reads_the_introspection(start_demo):
     assert "readonly s State = 'master';" in done.stdout
 
 
-def test_every_documented_property_exists_and_no_other(start_demo):
+def is_same(value, shown) -> bool:
+    """Compares a value of the JSON with one that busctl has read."""
+    if isinstance(shown, dict) and shown.keys() == {"type", "data"}:
+        return is_same(value, shown["data"])
+    if isinstance(shown, list):
+        items = value if isinstance(value, list) else [] if value is None else [value]
+        return len(items) == len(shown) and all(map(is_same, items, shown))
+    if isinstance(shown, dict):
+        return value.keys() == shown.keys() and all(is_same(value[key], shown[key]) for key in value)
+    return type(value) is type(shown) and value == shown
+
+
+def take_properties(shown: dict, members: dict, prefix: str = ""):
+    """Removes the property of each member from `shown`, by the rule of api.md."""
+    for key, value in members.items():
+        name = prefix + "".join(word.capitalize() for word in key.removesuffix("_us").split("_"))
+        if isinstance(value, dict) and name not in shown:
+            take_properties(shown, value, prefix if key in ("daemon", "traffic") else name)
+        else:
+            assert is_same(value, shown.pop(name)), name
+
+
+def objects_of(state: dict):
+    """The path, the interface and the members of each object."""
+    for router in state.pop("routers"):
+        for instance in router.pop("instances"):
+            yield f"/router/{router['name']}/{instance['family']}", "VirtualRouter", router | instance
+    for service in state.pop("services"):
+        for server in service.pop("servers"):
+            label = re.sub(r"^\d|\W", lambda char: f"_{ord(char[0]):x}", server["address"])
+            path = f"/service/{service['name']}/" + ("sorry" if server["sorry"] else f"server/{label}")
+            for number, check in enumerate(server.pop("checks"), 1):
+                yield f"{path}/check/{number}", "Check", check | {"service": service["name"], "server": server["address"]}
+            yield path, "RealServer", server | {"service": service["name"]}
+        yield f"/service/{service['name']}", "VirtualService", service
+    yield "", "Manager", state
+
+
+def test_the_properties_have_everything_that_the_json_has(start_demo):
     demo = start_demo()
-    text = (ROOT / "lvsd/dbus/api.md").read_text()
-    objects = {"Manager": BASE, "VirtualRouter": f"{BASE}/router/web/ipv4",
-               "VirtualService": f"{BASE}/service/service_2d0", "RealServer": SERVER, "Check": f"{SERVER}/check/1"}
-    signal_words = {"yes": "emits-change", "no": "-", "const": "const"}
-    types = {"time": "t", "span": "t", "word": "s", "text": "s"}
-    for interface, path in objects.items():
-        section = text.split(f"## {NAME}.{interface}\n")[1].split("\n## ")[0]
-        documented = {}
-        for names, kind, announced in re.findall(r"^\| (`[^|]*) *\| `?([^|`]+?)`? *\| (yes|no|const) *\|", section, re.M):
-            for name in re.findall(r"`(\w+)`", names):
-                documented[name] = (types.get(kind, kind), signal_words[announced])
-        shown = {}
-        for line in demo.busctl("introspect", NAME, path, f"{NAME}.{interface}").splitlines():
-            words = line.split()
-            if words[1] == "property":
-                shown[words[0].lstrip(".")] = (words[2], words[-1])
-        assert shown == documented, interface
+    for seed in range(6):
+        demo.tell(f"generate {seed}")
+        answer = demo.busctl("--json=short", "call", NAME, BASE, "org.freedesktop.DBus.ObjectManager", "GetManagedObjects")
+        objects = json.loads(answer)["data"][0]
+        for path, interface, values in objects_of(json.loads(demo.lvsctl("--system", "status", "--json").stdout)):
+            shown = objects.pop(BASE + path)[f"{NAME}.{interface}"]
+            take_properties(shown, values)
+            assert shown == {}, path
+        assert objects == {}
+
+
+def test_every_member_and_kind_of_alert_is_documented(start_demo):
+    demo = start_demo()
+    demo.tell("generate 0")
+    page = (ROOT / "lvsd/dbus/api.md").read_text()
+    documented = set(re.findall(r"`(\w+)(?:\[\])?`", page.partition("## The JSON of Describe()")[2].partition("\n## ")[0]))
+    assert set(re.findall(r'"(\w+)":', demo.lvsctl("--system", "status", "--json").stdout)) - documented == {"ttl"}  # a counter
+    kinds = re.findall(r'AlertKind::\w+, "(.*?)"', (ROOT / "lvsd/state/alert_kinds.hpp").read_text())
+    assert kinds and [kind for kind in kinds if f"`{kind}`" not in page] == []
+
+
+def test_wrong_arguments_are_refused_with_what_was_expected(start_demo):
+    demo = start_demo()
+    for words, error in {
+            "OverrideServer ssa{sv} x drain 2 local b true reason s disk": "lvsd is starting",  # the demo takes no command
+            "OverrideServer ssa{sv} x drain 1 locl b true": "there is no option locl; expected one of weight, reason",
+            "OverrideServer ssa{sv} x drain 1 local s true": "the option local has a wrong type; expected b",
+            "OverrideServer ssa{sv} x drain 1 timeout_us t 3000000000000000": "the option timeout_us is at most 50 years",
+            "OverrideServer ssa{sv} x weight 0": "the action weight needs the option weight",
+            "OverrideServer ssa{sv} x explode 0": "there is no action explode; expected one of enable, disable",
+            "OverrideRouter ss x explode": "there is no action explode; expected one of hold, release",
+            "Apply sa{sv} x 1 scope s all": "there is no scope all; expected one of cluster, partial, local",
+            "Rollback ua{sv} 0 1 confirm_us t 86400000001": "at most one day"}.items():
+        assert error in demo.run("busctl", "--system", "call", NAME, BASE, f"{NAME}.Manager", *words.split()).stderr, words
 
 
 def members(interface: ElementTree.Element) -> dict:
@@ -104,7 +160,7 @@ def test_python_dbus_gets_named_errors(start_demo):
             except dbus.DBusException as refused:
                 print(refused.get_dbus_name())
         error('{BASE}', '{NAME}.Manager', 'Reload')
-        error('{SERVER}', '{NAME}.RealServer', 'Drain', dbus.UInt64(0), 'disk', dbus.UInt64(0))
+        error('{SERVER}', '{NAME}.RealServer', 'Drain', {{'reason': 'disk'}})
         error('{BASE}/service/none', '{NAME}.VirtualService', 'Nothing')
         error('{BASE}', '{NAME}.Manager', 'Nothing')
         error('{SERVER}', 'org.freedesktop.DBus.Properties', 'Set', '{NAME}.RealServer', 'Weight', dbus.UInt32(1))

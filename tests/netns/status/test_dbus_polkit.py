@@ -121,18 +121,18 @@ def test_without_polkit_the_policy_decides(demo):
 def test_the_rule_that_comes_along_says_yes_to_the_group(demo, polkit):
     for who in (0, MONA):
         assert THROUGH in call(demo, who, BASE, "Manager", "Reload")
-        assert THROUGH in call(demo, who, SERVER, "RealServer", "SetWeight", "ust", "3", "", "0")
+        assert THROUGH in call(demo, who, SERVER, "RealServer", "SetWeight", "ua{sv}", "3", "0")
         assert THROUGH in call(demo, who, f"{BASE}/router/web/ipv4", "VirtualRouter", "Failover")
     assert "Access denied" in call(demo, ULF, BASE, "Manager", "Reload")
 
 
 def test_a_rule_of_the_machine_can_be_stricter(demo, machine, polkit):
     (machine.local_rules / "10-stricter.rules").write_text(STRICTER)
-    drain = (SERVER, "RealServer", "Drain", "tst", "0", "", "0")
+    drain = (SERVER, "RealServer", "Drain", "a{sv}", "0")
     wait_for(lambda: "polkit does not allow it" in call(demo, MONA, *drain), DEADLINE, "polkitd has read the rule")
     other = SERVER.replace("2e1_3a80", "2e2_3a80")
     assert THROUGH in call(demo, MONA, other, *drain[1:])
-    assert THROUGH in call(demo, MONA, SERVER, "RealServer", "Undrain")
+    assert THROUGH in call(demo, MONA, SERVER, "RealServer", "Undrain", "a{sv}", "0")
     assert "requires authentication" in call(demo, MONA, f"{BASE}/router/web/ipv4", "VirtualRouter", "Hold")
     assert THROUGH in call(demo, 0, *drain), "root may do everything"
 

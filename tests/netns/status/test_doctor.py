@@ -34,7 +34,7 @@ def pair(cluster):
     second = Director(cluster["d2"], named("lb-b", 100)).start()
     wait_master(cluster["d1"], cluster["d2"])
     for director in (first, second):
-        wait_for(lambda: (status := director.status())["cluster"]["peers"] and not status["daemon"]["concerns"], 30, "the pair is healthy")
+        wait_for(lambda: (status := director.status())["cluster"]["directors"] and not status["daemon"]["alerts"], 30, "the pair is healthy")
     return first, second
 
 
@@ -46,13 +46,13 @@ def findings(director, *options):
     done = ctl(director, "doctor", "--json", *options)
     found = json.loads(done.stdout)
     assert done.returncode == (2 if found else 0), done.stderr
-    assert all(each["what"] and each["command"] for each in found)
+    assert all(each["summary"] and each["command"] for each in found)
     return found
 
 
 def find(director, what, evidence="", timeout=30):
     """The finding with these words, as soon as there is one."""
-    return wait_for(lambda: next((each for each in findings(director) if what in each["what"] and evidence in each["evidence"]), None),
+    return wait_for(lambda: next((each for each in findings(director) if what in each["summary"] and evidence in each["detail"]), None),
                     timeout, f"it finds: {what}")
 
 
@@ -134,4 +134,4 @@ def test_a_tunnel_that_is_narrower_than_the_way_of_the_clients(pair):
     first.node.run(["sh", "-c", "ip link set side0 mtu 1400; ip address add 198.51.100.1/24 dev side0"])
     first.config.write_text(named("lb-a", 150, more=SERVICE.replace("10.77.0.99", "198.51.100.9") + 'forward = "tun"'))
     first.node.run(find(first, "the tunnel on side0 has an MTU of 1380")["command"].split())
-    assert not any("MTU" in each["what"] for each in findings(first))
+    assert not any("MTU" in each["summary"] for each in findings(first))

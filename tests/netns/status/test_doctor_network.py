@@ -68,5 +68,5 @@ while True:
     out.sendto(bytes([0x21, 51, 0, 7, 0, 1, 0xDE, 0xC4]) + bytes(28), ("224.0.0.18", 0))
     time.sleep(0.2)
 """])
-    found, = wait_for(lambda: len(each := findings(director)) == 1 and "CARP" in each[0]["what"] and each, 30, "CARP is the only finding")
-    assert f"{sender} speaks CARP with the same id; choose another vrid" in found["evidence"]
+    found, = wait_for(lambda: len(each := findings(director)) == 1 and "CARP" in each[0]["summary"] and each, 30, "CARP is the only finding")
+    assert f"{sender} speaks CARP with the same id; choose another vrid" in found["detail"]

@@ -159,9 +159,20 @@ def test_a_repeated_command_changes_nothing_in_a_cluster(cluster, director):
     director.config.write_text(CONFIG.replace(":10", ":12"))
     assert_changes_once(director, "reload")
     assert "127.0.0.1:12" in director.servers("web") and "127.0.0.1:12" not in other.servers("web")
-    wait_for(lambda: any(peer["ready"] for peer in director.status()["cluster"]["peers"]), 20, "d2 can take over")
+    wait_for(lambda: any(peer["ready"] for peer in director.status()["cluster"]["directors"]), 20, "d2 can take over")
     assert_changes_once(director, "switchover", "release")
     director.wait_routers("master")
     assert_changes_once(director, "failover")
     assert changed(director, "cluster rekey") and changed(director, "cluster remove d2")
     assert "no other member" in failure(director, "cluster remove d2")
+
+
+def test_a_second_address_is_shown_and_traced(cluster):
+    addresses = ["127.0.0.1:8080", "127.0.0.2:8081"]
+    text = f'[virtual_service.web]\naddresses = {json.dumps(addresses)}\nroutes = [{{ servers = ["127.0.0.1:9001"] }}]\n'
+    director = Member(cluster["d1"], text).start()
+    director.wait_servers("web", {"127.0.0.1:9001": "up"})
+    assert "127.0.0.1:9001" in director.lvsctl("trace", "http://example.org:8081/").stdout
+    assert director.status()["services"][0]["addresses"] == addresses
+    assert " ".join(addresses) in director.lvsctl("status", addresses[1]).stdout
+    assert addresses[1] in director.lvsctl("trace", "203.0.113.7", addresses[1]).stdout

@@ -177,7 +177,7 @@ def onlooker(make_cluster, directory, bus, monkeypatch):  # noqa: F811
     with contextlib.ExitStack() as stack:
         stack.callback(os.umask, os.umask(0o022))
         found = Onlooker(cluster["d1"], directory, stack)
-        wait_for(lambda: stranger.status()["cluster"]["peers"], DEADLINE, "the director reports on the cluster link")
+        wait_for(lambda: any(each["state"] == "present" for each in stranger.status()["cluster"]["directors"]), DEADLINE, "the director reports on the cluster link")
         yield found
 
 

@@ -47,13 +47,14 @@ class Watched(Director):
 
     def tells(self, kind: str, words: str, command: str, deadline: float) -> None:
         def everywhere():
-            for shown in (self.screen(), self.page.of("#concerns", "innerText")):
+            for shown in (self.screen(), self.page.of("#alerts", "innerText")):
                 assert words in shown and command in shown, shown
             metrics = self.node.run(["curl", "-sS", "--unix-socket", self.node.directory / "metrics.sock", "http://lvsd/metrics"]).stdout
-            assert f'\nlvsd_concern{{kind="{kind}",' in metrics
+            assert f'\nlvsd_alert{{kind="{kind}",' in metrics
             told = self.node.run(["busctl", f"--address={self.bus.address}", "--json=short", "get-property", NAME, BASE,
-                                  f"{NAME}.Manager", "Concerns"]).stdout
-            return any(each[0] == kind and words in each[3] and command in each[5] for each in json.loads(told)["data"])
+                                  f"{NAME}.Manager", "Alerts"]).stdout
+            return any(each["kind"]["data"] == kind and words in each["summary"]["data"] and command in each["command"]["data"]
+                       for each in json.loads(told)["data"])
 
         wait_for(everywhere, deadline - time.monotonic(), f"every screen of {self.node.name} says: {words}")
 
@@ -75,7 +76,7 @@ def pair(make_cluster, browsers, monkeypatch):
         wait_master(cluster["d1"], cluster["d2"])
         for each in both:
             each.page.visit(each.bus.address)
-            each.page.shows("#concerns", "No alerts.")
+            each.page.shows("#alerts", "No alerts.")
             assert "No alerts." in each.screen()
         yield both
     finally:
@@ -100,11 +101,11 @@ def test_two_masters(pair):
 def test_a_service_on_an_address_that_nobody_holds(pair):
     for director in pair:
         director.accept(director.good + proxied("lost", "10.77.0.98:80"))
-    told = ("address-unheld", "no virtual router and no interface has 10.77.0.98", "add it to `addresses`")
+    told = ("address-unassigned", "no virtual router and no interface has 10.77.0.98", "add it to `addresses`")
     both_tell(pair, told, told)
     for director in pair:
         director.node.run(["ip", "address", "add", "10.77.0.98/32", "dev", "lo"])
-    pair[0].page.shows("#concerns", "No alerts.")
+    pair[0].page.shows("#alerts", "No alerts.")
 
 
 def test_directors_whose_files_differ(pair):
@@ -131,8 +132,8 @@ def test_a_director_that_cannot_balance(pair):
     """Its kernel has no IPVS; and if it has, it does not forward. It bears with that for three seconds before it yields."""
     pair[0].node.sysctl({"net.ipv4.ip_forward": 0})
     pair[0].accept(pair[0].good + f'[virtual_service.plain]\naddress = "{VIP}:81"\n{SERVERS}\n')
-    wait_for(lambda: pair[0].status()["daemon"]["unable"], 20, "it gives up")
-    both_tell(pair, ("unable", "this director cannot balance traffic", "ctl "), ("no-standby", "lb-a is not ready to take over", "# on lb-a"))
+    wait_for(lambda: pair[0].status()["daemon"]["self_check_error"], 20, "it gives up")
+    both_tell(pair, ("self-check", "this director cannot balance traffic", "ctl "), ("no-standby", "lb-a is not ready to take over", "# on lb-a"))
 
 
 def test_the_page_shows_a_failover_and_goes_grey(pair):

@@ -29,8 +29,8 @@ def cluster(make_cluster):
     return make_cluster(DIRECTORS)
 
 
-def troubles(director, what):
-    return [line for line in director.log().splitlines() if "vrrp-trouble" in line and what in line]
+def problems(director, what):
+    return [line for line in director.log().splitlines() if "vrrp-problem" in line and what in line]
 
 
 def test_another_version_is_told_with_what_to_do(cluster):
@@ -41,8 +41,8 @@ def test_another_version_is_told_with_what_to_do(cluster):
                             d2.directory / "ka.pid", "--vrrp_pid", d2.directory / "vrrp.pid"])
     wait_for(lambda: holds(d2), 20, "keepalived is master")
     director = Director(d1, config(150, interval="1s")).start()
-    wait_for(lambda: troubles(director, "discarded"), 20, "it is told")
-    told = troubles(director, "discarded")[0]
+    wait_for(lambda: problems(director, "discarded"), 20, "it is told")
+    told = problems(director, "discarded")[0]
     for part in (d2.address(), "VRRP version 2", "[virtual_router.web] has `version = 3`", "vrrp_version",
                  "both directors can be master"):
         assert part in told, told
@@ -58,7 +58,7 @@ def test_a_backup_gives_up_an_address_that_others_left(cluster):
     wait_for(lambda: holds(d1), 20, "master")
     second = Director(d2, steady(config(100))).start()
     wait_master(d1, d2)
-    wait_for(lambda: troubles(second, "stray-removed"), 10, "it is told")
+    wait_for(lambda: problems(second, "stray-removed"), 10, "it is told")
     d2.run(["ip", "addr", "add", f"{VIP}/24", "dev", "eth0"])  # the network settings again
     wait_master(d1, d2)
     assert instance(second)["state"] == "backup" and took_over(second, 0)
@@ -71,7 +71,7 @@ def test_an_address_that_others_depend_on_is_told_and_left(cluster):
         d2.run(["ip", "addr", "add", address, "dev", "eth0"])
     start_steady(Director(d1, config(150)))
     second = Director(d2, steady(config(100, extra='source4 = "10.77.0.3"'))).start()
-    wait_for(lambda: troubles(second, "stray-left"), 20, "it is told")
+    wait_for(lambda: problems(second, "stray-left"), 20, "it is told")
     assert holds(d2) and holds(d2, "10.77.0.3")
 
 
@@ -83,7 +83,7 @@ def test_a_backup_keeps_the_only_address_of_an_interface(cluster):
     typo = 'excluded_addresses = ["10.9.0.3/24 dev inside"]'
     start_steady(Director(d1, config(150, extra=typo)))
     second = Director(d2, steady(config(100, extra=typo))).start()
-    wait_for(lambda: troubles(second, "stray-"), 20, "the backup has found the address")
+    wait_for(lambda: problems(second, "stray-"), 20, "the backup has found the address")
     assert "10.9.0.3/24" in d2.run(["ip", "addr", "show", "inside"]).stdout
 
 
@@ -163,13 +163,13 @@ def test_a_missing_interface_of_one_address_leaves_the_others(cluster):
     text = config(150, extra='excluded_addresses = ["198.51.100.1/24 dev late0"]')
     director = start_steady(Director(d1, text))
     wait_for(lambda: holds(d1), 20, "the other address is there")
-    wait_for(lambda: troubles(director, "there is no interface late0"), 10, "the interface is named")
+    wait_for(lambda: problems(director, "there is no interface late0"), 10, "the interface is named")
     d1.run(["ip", "link", "add", "late0", "type", "veth", "peer", "name", "late1"])
     for name in ("late0", "late1"):
         d1.run(["ip", "link", "set", name, "up"])
     wait_for(lambda: holds(d1, "198.51.100.1"), 10, "the missing one is added")
     d1.run(["ip", "link", "del", "late0"])
-    wait_for(lambda: len(troubles(director, "there is no interface late0")) == 2, 10, "it is told again")
+    wait_for(lambda: len(problems(director, "there is no interface late0")) == 2, 10, "it is told again")
     assert holds(d1) and took_over(director, 1)
 
 

@@ -51,11 +51,11 @@ def takes_over():
 
 
 def unable(director):
-    return director.status()["daemon"]["unable"]
+    return director.status()["daemon"]["self_check_error"]
 
 
-def concerns(director):
-    return {each["kind"] for each in director.status()["daemon"]["concerns"]}
+def alerts(director):
+    return {each["kind"] for each in director.status()["daemon"]["alerts"]}
 
 
 def answers(cluster, scheme="http"):
@@ -72,14 +72,14 @@ def test_a_master_without_its_inside_cable_gives_way_and_comes_back(cluster, tak
     wait_for(lambda: why in first.screen(), 10, "the status names the interface")
     assert why in first.node.run(["lvsctl", "--socket", first.socket, "doctor", "--json"], check=False).stdout
     wait_for(lambda: "device side0" in first.log(), 20, "the log names it")
-    wait_for(lambda: why in second.status()["cluster"]["peers"][0]["obstacle"], 10, "the other director knows it")
+    wait_for(lambda: why in second.status()["cluster"]["directors"][0]["not_ready_reason"], 10, "the other director knows it")
     cable(second, "down")
     wait_master(first.node, second.node)  # nobody is better, so the priorities decide
     cable(second, "up")
     wait_master(second.node, first.node)
     cable(first, "up")
     wait_master(first.node, second.node)
-    wait_for(lambda: not {"unable", "no-standby"} & (concerns(first) | concerns(second)), 10, "the alerts have ended")
+    wait_for(lambda: not {"self-check", "no-standby"} & (alerts(first) | alerts(second)), 10, "the alerts have ended")
 
 
 KINDS = {
@@ -140,9 +140,9 @@ def test_a_director_whose_port_is_taken_is_master_only_while_it_is_alone(cluster
         wait_master(second.node, first.node)
         wait_for(lambda: answers(cluster), 10, "clients get an answer")
         wait_for(lambda: f"cannot listen on {VIP}:80" in unable(first), 20, "the status says why")
-        wait_for(lambda: not second.status()["cluster"]["peers"][0]["ready"], 10, "the other director knows it")
+        wait_for(lambda: not second.status()["cluster"]["directors"][0]["ready"], 10, "the other director knows it")
     wait_for(lambda: instance(first)["effective_priority"] == 150, 10, "the port is free")
-    wait_for(lambda: not {"unable", "listen", "router-held"} & concerns(first), 10, "the alerts have ended")
+    wait_for(lambda: not {"self-check", "listen", "router-held"} & alerts(first), 10, "the alerts have ended")
     with cluster["d2"].in_namespace(lambda: socket.create_server(("", 81))):
         second.accept(second.config.read_text().replace(":80", ":81"))
         takes_over(first, second)

@@ -45,7 +45,7 @@ def test_it_gives_way_once_and_comes_back(nodes, shape):
     d1.sysctl({NO_IPV6: 0})
     wait_master(d1, d2, INNER)
     first.wait_routers("master")
-    wait_for(lambda: not first.evidence("router-failed") and not first.evidence("unable"), 20, "the alerts have ended")
+    wait_for(lambda: not first.evidence("router-failed") and not first.evidence("self-check"), 20, "the alerts have ended")
 
 
 def test_if_both_are_refused_one_serves_the_other_addresses(nodes):

@@ -33,7 +33,7 @@ def test_a_file_is_watched_and_a_fault_says_goodbye(cluster, tmp_path):
     wait_master(d1, d2)
     ready.write_text("down\n")
     wait_master(d2, d1)
-    wait_for(lambda: instance(first)["state"] == "waiting", 10, "the router is in fault")
+    wait_for(lambda: instance(first)["state"] == "fault", 10, "the router is in fault")
     assert instance(first)["reason"] == "fault: ready"
     wait_for(lambda: "web is in the FAULT state" in first.log() and "FAULT: a tracker" in first.log(), 10, "the log says so")
     assert instance(first)["trackers"] == [{"name": "ready", "state": "down", "weight": 0, "reason": "the file says down"}]
@@ -154,7 +154,7 @@ def test_routes_rules_labels_and_other_interfaces(cluster):
     shown = d1.run(["ip", "addr", "show"]).stdout
     assert "eth0:more" in shown and "198.51.100.1/24" in d1.run(["ip", "addr", "show", "dev", "side0"]).stdout
     assert nothing_is_there(d2) and not holds(d2, "198.51.100.1")
-    assert "vrrp-trouble" not in first.log(), first.log()
+    assert "vrrp-problem" not in first.log(), first.log()
     first.reload(first.config.read_text().replace("priority = 1001", "priority = 1005"))
     wait_for(lambda: 1005 in {rule["priority"] for rule in ours(d1, "rule")}, 10, "a reload changes a rule")
     assert 1001 not in {rule["priority"] for rule in ours(d1, "rule")} and took_over(first, 1)
@@ -256,7 +256,7 @@ def test_a_link_local_address_that_is_not_known_to_be_unique_is_waited_for(clust
     assert "tentative" in d1.run(["ip", "-6", "addr", "show", "dev", "late0"]).stdout
     d1.sysctl({"net.ipv6.neigh.late0.retrans_time_ms": 10})  # the other probes go quickly
     wait_for(lambda: holds(d1, "2001:db8:88::100"), 20, "master")
-    assert "FAULT: a tracker" not in director.log() and "vrrp-trouble" not in director.log()
+    assert "FAULT: a tracker" not in director.log() and "vrrp-problem" not in director.log()
 
 
 def test_a_virtual_address_that_another_host_has_is_told(cluster):

@@ -31,24 +31,24 @@ def test_another_director_takes_over(cluster, preempt):
     first.reload(config(150, extra=keep, more=SERVICE))
     wait_master(d2, d1)
     why = "net.ipv4.ip_forward is 0"
-    wait_for(lambda: why in first.status()["daemon"]["unable"], 10, "the status says why")
+    wait_for(lambda: why in first.status()["daemon"]["self_check_error"], 10, "the status says why")
     told = next(each for each in instance(first)["trackers"] if each["name"] == "lvsd/balancing")
     assert told["state"] == "down" and why in told["reason"]
-    wait_for(lambda: "director-unable" in first.log(), 20, "the log says it")
+    wait_for(lambda: "self-check" in first.log(), 20, "the log says it")
     shown = first.screen()
     assert "cannot balance traffic" in shown and why in shown, shown
     assert second.stop() == 0
     wait_for(lambda: holds(d1), 20, "nobody else is left: the address is somewhere")
     first.reload(config(150, extra=keep))
     wait_for(lambda: instance(first)["effective_priority"] == 150, 10, "without services it can do its work")
-    assert first.status()["daemon"]["unable"] == ""
+    assert first.status()["daemon"]["self_check_error"] == ""
 
 
 def test_a_server_with_a_host_name_needs_forwarding_too(cluster):
     named = SERVICE.replace("10.77.0.201", "web.invalid") + 'resolve = "start"\n'
     first = Director(cluster["d1"], config(150, more=named)).start(hosts="10.77.0.201 web.invalid\n")
     first.wait_servers("web", {"10.77.0.201:80": "up"})
-    wait_for(lambda: "net.ipv4.ip_forward is 0" in first.status()["daemon"]["unable"], 20, "the status says why")
+    wait_for(lambda: "net.ipv4.ip_forward is 0" in first.status()["daemon"]["self_check_error"], 20, "the status says why")
 
 
 def test_it_starts_as_backup(cluster):

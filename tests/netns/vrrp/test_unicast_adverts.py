@@ -37,7 +37,7 @@ def test_no_second_master_through_restarts_and_a_reboot(make_cluster):
     second = Director(d2, text).start()
     stays_backup(second)
     for director in (first, second):
-        wait_for(lambda: NOTE in director.screen() and director.status()["daemon"]["concerns"] == [], 20, "a note, and no alert")
+        wait_for(lambda: NOTE in director.screen() and director.status()["daemon"]["alerts"] == [], 20, "a note, and no alert")
 
     # From here on, the directors have no cluster link.
     d1.run(["nft", "table inet link { chain c { type filter hook input priority 0; udp dport 8849 drop; }; }"])

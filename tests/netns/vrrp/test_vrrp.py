@@ -108,7 +108,7 @@ def test_a_missing_interface_is_waited_for(cluster):
     wait_for(lambda: holds(d1, "192.0.2.100"), 10, "master")
     d1.run(["ip", "link", "del", "late0"])
     wait_for(lambda: process.states()[-1] == ("initialize", "interface"), 10, "it stops")
-    assert "trouble" not in process.output()
+    assert "problem" not in process.output()
 
 
 def test_a_lost_cable_is_noticed_and_mended(cluster):

@@ -38,7 +38,7 @@ def test_families_that_go_together_lose_their_interface_and_get_it_back(node):
     first = pid(director)
     for _ in range(5):
         node.run(["ip", "link", "set", "eth0", "down"])
-        wait_roles(director, "waiting")
+        wait_roles(director, "fault")
         node.run(["ip", "link", "set", "eth0", "up"])
         wait_roles(director, "master")
     assert pid(director) == first
@@ -55,7 +55,7 @@ routers = ["web", "inside"]
     first = pid(director)
     for name in ("eth0", "side0", "eth0", "side0"):
         node.run(["ip", "link", "set", name, "down"])
-        wait_for(lambda: "master" not in roles(director) and "waiting" in roles(director), 20, f"both go with {name}")
+        wait_for(lambda: "master" not in roles(director) and "fault" in roles(director), 20, f"both go with {name}")
         node.run(["ip", "link", "set", name, "up"])
         wait_roles(director, "master")
     assert pid(director) == first
@@ -70,7 +70,7 @@ def test_a_tracker_takes_both_families_away_and_brings_them_back(node):
     first = pid(director)
     for _ in range(2):
         flag.unlink()
-        wait_roles(director, "waiting")
+        wait_roles(director, "fault")
         flag.write_text("up")
         wait_roles(director, "master")
     assert pid(director) == first

@@ -122,7 +122,7 @@ def test_a_flood_of_bad_adverts_is_counted_and_reported_once(cluster):
         send(client, bad * 50)
         counts = discarded(process)
     assert counts["checksum"] > 500 and counts["interval"] > 500
-    reported = re.findall(r"trouble r IPv4 discarded 0 (\S+)", process.output())
+    reported = re.findall(r"problem r IPv4 discarded 0 (\S+)", process.output())
     assert sorted(reported) == ["checksum", "interval"], "each reason is reported once"
 
 

@@ -87,7 +87,7 @@ def test_another_list_of_addresses_is_told_and_followed(cluster):
     speaker(d1, 150)
     wait_for(lambda: VIP in d1.addresses(), 20, "master")
     other = speaker(d2, 100, addresses=("10.77.0.101/24",))
-    wait_for(lambda: "trouble r IPv4 misconfigured" in other.output(), 10, "it is told")
+    wait_for(lambda: "problem r IPv4 misconfigured" in other.output(), 10, "it is told")
     assert "10.77.0.101" not in d2.addresses() and other.output().count("misconfigured") == 1
 
 
@@ -136,7 +136,7 @@ def test_ten_thousand_addresses_are_announced_in_one_go(cluster):
     process = speaker(d1, 150, "--more", 10_000)
     wait_for(collect, 100, "10,001 announcements")
     tap.close()
-    assert "trouble r" not in process.output()
+    assert "problem r" not in process.output()
 
 
 @pytest.mark.timeout(180)

@@ -82,7 +82,7 @@ def test_the_virtual_mac_answers_before_and_after_a_failover(cluster):
         assert neighbour(client, address) == mac
     seen = dict(re.findall(r"^(\S+) dev eth0 lladdr (\S+)", watch.output(), re.M))
     assert seen.get(VIP, MAC) == MAC and seen.get(VIP6, MAC6) == MAC6
-    assert "trouble r" not in first.output() + second.output()
+    assert "problem r" not in first.output() + second.output()
 
 
 def test_only_the_virtual_mac_answers_arp(cluster):

@@ -40,15 +40,11 @@ static_assert(kKindNames.size() == static_cast<std::size_t>(Action::Kind::count)
 }  // namespace
 
 using Kind = Action::Kind;
-using Verb = dbus::Command::Verb;
+using dbus::RouterAction;
+using dbus::ServerAction;
 
 dbus::Command local_apply(bool force) {
-    return {.verb = Verb::apply,
-            .target = {},
-            .action = {},
-            .reason = {},
-            .force = force,
-            .scope = dbus::Command::Scope::local};
+    return dbus::Apply{.force = force, .rollout = {.scope = dbus::Scope::local}};
 }
 
 // Orders of actions that have had faults, and that chance alone makes too rarely. Each has its longest pause.
@@ -167,7 +163,7 @@ void World::act(const Action& action) {
         for (auto& each : hosts) {
             if (!each.daemon || (&each != &host && random.chance(30))) continue;
             random.chance(30) ? each.daemon->handle(director::Signal::reload)
-                              : each.daemon->command(random.chance(10) ? dbus::Command{Verb::plan, "", "", ""}
+                              : each.daemon->command(random.chance(10) ? dbus::Command(dbus::Plan{})
                                                                        : local_apply(random.chance(70)));
         }
     if (kind == Kind::planned_reload) planned_reload(host, random);
@@ -268,9 +264,9 @@ void World::connect(Host& host, Random& random) {
     if (host.daemon && host.daemon->desired().is_serving())
         for (const auto& service : host.daemon->status().services)
             for (const auto& server : service.servers)
-                if (service.scheduler == "routes" && server.effective_weight > 0)
+                if (service.has_routes() && server.effective_weight > 0)
                     host.requests.emplace(
-                        std::pair(ipvs::AddressKey{ipvs::Protocol::tcp, *service.address}, server.address),
+                        std::pair(ipvs::AddressKey{ipvs::Protocol::tcp, service.addresses.front()}, server.address),
                         host.starts);
     if (host.daemon && host.daemon->desired().is_serving()) open_sessions(host);
     on_config(host);
@@ -322,15 +318,15 @@ void World::planned_reload(Host& host, Random& random) {
     if (!std::ranges::all_of(hosts, is_idle) || dns_fails || host.disk != Host::Disk::works) return;
     write_files(random, true);
     const auto promises = std::make_shared<bool>();
-    host.daemon->command({Verb::plan, "", "", ""}, [promises](const dbus::Answer& answer) {
-        if (!answer.error_name.empty()) return;
+    host.daemon->command(dbus::Plan{}, [promises](const dbus::Answer& answer) {
+        if (answer.error) return;
         const auto notice = boost::json::parse(answer.text).at("notice").as_string();
         *promises = notice.empty() || notice == "Clients would notice nothing.";
     });
     wait(2s);
     if (*promises) promise_ = offered();
     host.daemon->command(local_apply(false), [this, &host, promises](const dbus::Answer& answer) {
-        if (*promises && !answer.error_name.empty()) fail(host, "a harmless reload is refused: " + answer.error_text);
+        if (*promises && answer.error) fail(host, "a harmless reload is refused: " + answer.error_text);
     });
     wait(8s);
     check_promise();
@@ -345,30 +341,33 @@ void World::command_server(Host& host, Random random) {
     const auto& server =
         service.sorry_server && random.chance(20) ? *service.sorry_server : pick(random, service.servers);
     using enum engine::Admin;
-    constexpr std::array<std::pair<const char*, std::optional<engine::Admin>>, 5> kCommands{
-        {{"drain", draining}, {"maintenance", maintenance}, {"disable", disabled}, {"enable", {}}, {"weight", {}}}};
+    constexpr std::array<std::pair<ServerAction, std::optional<engine::Admin>>, 5> kCommands{
+        {{ServerAction::drain, draining},
+         {ServerAction::maintenance, maintenance},
+         {ServerAction::disable, disabled},
+         {ServerAction::enable, {}},
+         {ServerAction::weight, {}}}};
     const auto& [action, mode] = pick(random, kCommands);
     const auto name = name_of(service, server);
-    dbus::Command command{Verb::server, service.name + "/" + name.second, action, "", false, 3};
+    dbus::OverrideServer command{service.name + "/" + name.second, action, 3};
     if (random.chance(20)) command.timeout = 5s;
-    if (random.chance(20) || command.action == "weight") command.expires = 10s;
+    if (random.chance(20) || command.action == ServerAction::weight) command.expires = 10s;
     // Under its host name, the server can get any of these addresses.
     for (const auto& address :
          {server.address.address, dns.contains(server.host) ? dns.at(server.host) : server.address.address}) {
         disturbed_.insert(address);
         if (mode == disabled || command.timeout != Duration{}) cuttable_.insert(address);
     }
-    say(nullptr, command.action + " " + command.target);
-    if (is_replicated && random.chance(3)) command.scope = dbus::Command::Scope::local;
+    say(nullptr, fmt::format("{} {}", to_string(command.action), command.target));
+    if (is_replicated && random.chance(3)) command.is_local = true;
     if (is_replicated) return order_everywhere(host, name, command, mode.has_value() && service.sorry_server != server);
-    if (command.action != "weight") host.overrides.erase(name);
+    if (command.action != ServerAction::weight) host.overrides.erase(name);
     const auto generation = host.daemon->desired().checks.generation;
     const bool lasts = command.expires == Duration{} && host.daemon->is_idle();
     host.daemon->command(command, [&host, name, wanted = mode, generation, lasts,
-                                   is_weight = command.action == "weight"](const dbus::Answer& answer) {
+                                   is_weight = command.action == ServerAction::weight](const dbus::Answer& answer) {
         if (!is_weight) host.overrides.erase(name);
-        if (lasts && answer.error_name.empty() && host.daemon->is_idle() &&
-            host.daemon->desired().checks.generation == generation)
+        if (lasts && !answer.error && host.daemon->is_idle() && host.daemon->desired().checks.generation == generation)
             host.overrides[name] = wanted;
     });
 }
@@ -377,16 +376,16 @@ void World::command_router(Host& host, Random& random) {
     const auto routers = identities_of(host.daemon->desired().config->routers);
     if (routers.empty()) return;
     const auto& [name, elections] = pick(random, routers);
-    const std::string action = pick(random, std::array{"hold", "release", "failover", "hand-over"});
-    say(nullptr, action + " " + name);
+    const auto action = pick(random, dbus::kRouterActions).value;
+    say(nullptr, fmt::format("{} {}", to_string(action), name));
     host.holds.erase(elections.front());
     const auto generation = host.daemon->desired().config_generation;
-    host.daemon->command({Verb::router, name, action, ""},
+    host.daemon->command(dbus::OverrideRouter{name, action},
                          [&host, action, generation, election = elections.front()](const dbus::Answer& answer) {
                              host.holds.erase(election);
-                             if (answer.error_name.empty() && (action == "hold" || action == "release") &&
+                             if (!answer.error && (action == RouterAction::hold || action == RouterAction::release) &&
                                  host.daemon->is_idle() && host.daemon->desired().config_generation == generation)
-                                 host.holds[election] = action == "hold";
+                                 host.holds[election] = action == RouterAction::hold;
                          });
 }
 
@@ -424,7 +423,7 @@ void World::heal() {
         for (const auto& router : config_.routers)
             routers.insert(router.name);
         for (const auto& router : routers)
-            host.daemon->command({Verb::router, router, "release", ""});
+            host.daemon->command(dbus::OverrideRouter{router, dbus::RouterAction::release});
     }
     wait(25s);
 }

@@ -408,7 +408,7 @@ void Daemon::perform(const ipvs::Effects& effects) {
             after(world_.delay(5ms), [this, scope = read->scope] { read_kernel(scope); });
         if (const auto* job = std::get_if<ipvs::StartApply>(&effect))
             after(world_.delay(5ms), [this, commands = job->job.commands] { apply(commands); });
-        if (std::holds_alternative<ipvs::Troubled>(effect)) ipvs_error_ = "trouble";
+        if (std::holds_alternative<ipvs::Failed>(effect)) ipvs_error_ = "failed";
         if (std::holds_alternative<ipvs::Recovered>(effect)) ipvs_error_.clear();
         is_table_stopped_ |= std::holds_alternative<ipvs::Stopped>(effect);
     }

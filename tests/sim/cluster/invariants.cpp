@@ -267,12 +267,13 @@ void World::check_status(Host& host) {
     for (const auto& service : status.services) {
         if (!names.insert(service.name).second) fail(host, "two services are called " + service.name);
         for (const auto& alert : status.daemon.alerts)
-            if (service.is_leaving && alert.what.starts_with("service " + service.name + " "))
-                fail(host, "alert: " + alert.what);
+            if (service.is_leaving && alert.summary.starts_with("service " + service.name + " "))
+                fail(host, "alert: " + alert.summary);
         for (const auto& server : service.servers)
             if (server.reason.starts_with("drained") && !cuttable_.contains(server.address.address) &&
                 service.protocol == "tcp" &&
-                host.requests.contains({ipvs::AddressKey{ipvs::Protocol::tcp, *service.address}, server.address}))
+                host.requests.contains(
+                    {ipvs::AddressKey{ipvs::Protocol::tcp, service.addresses.front()}, server.address}))
                 fail(host, to_string(server.address) + " is called drained, but has a request");
     }
     std::size_t visible = status.daemon.absent_overrides.size();
@@ -384,7 +385,7 @@ void World::check_settled(Host& host) {
         fail(host, "another director is missing on the cluster link, or differs");
     // A healthy cluster has no alert. These two follow from overrides and from checks that cannot pass.
     for (const auto& alert : host.daemon->status().daemon.alerts)
-        if (alert.kind != "server-down" && alert.kind != "service-down") fail(host, "alert: " + alert.what);
+        if (alert.kind != "server-down" && alert.kind != "service-down") fail(host, "alert: " + alert.summary);
 }
 
 void World::check_masters() {

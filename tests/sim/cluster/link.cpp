@@ -43,7 +43,7 @@ std::vector<peers::Member> Daemon::members() const {
     return channel_ ? channel_->members() : std::vector<peers::Member>();
 }
 
-director::HeardChoices Daemon::choices_of_peers() const {
+director::RemoteChoices Daemon::choices_of_peers() const {
     if (!channel_) return {};
     return {true, channel_->has_pending_handshake(), channel_->choices()};
 }

@@ -11,7 +11,7 @@
 namespace lvs::sim {
 namespace {
 
-using Scope = dbus::Command::Scope;
+using dbus::Scope;
 
 std::optional<engine::AdminOverride> admin_of(const Host& host, const ServerName& name) {
     const auto& desired = host.daemon->desired();
@@ -53,12 +53,12 @@ std::vector<cluster::Item<director::AddedServer>> added_servers(const Host& host
 void World::make_cluster() {
     for (auto& host : hosts) {
         if (host.number == 0) continue;
-        dbus::Command init{dbus::Command::Verb::cluster, to_string(address_of(hosts.front())), "init", ""};
-        hosts.front().daemon->command(init, [this, &host, join = init](const dbus::Answer& answer) mutable {
-            join.action = "join";
-            join.token = std::string(boost::json::parse(answer.text).at("token").as_string());
+        const dbus::ClusterInit init{to_string(address_of(hosts.front()))};
+        hosts.front().daemon->command(init, [this, &host, init](const dbus::Answer& answer) {
+            const dbus::ClusterJoin join{init.address,
+                                         std::string(boost::json::parse(answer.text).at("token").as_string())};
             host.daemon->command(join, [this, &host](const dbus::Answer& joined) {
-                if (!joined.error_name.empty()) fail(host, "the join fails: " + joined.error_text);
+                if (joined.error) fail(host, "the join fails: " + joined.error_text);
             });
         });
         wait(5s);
@@ -69,26 +69,27 @@ void World::make_cluster() {
 void World::apply_everywhere(Host& host, Random& random) {
     const auto files = edited_files(random);
     const bool is_in_place = random.chance(40) && !host.before_edit && host.daemon->is_idle();
-    dbus::Command command{dbus::Command::Verb::apply, is_in_place ? "" : files->text, "", "", random.chance(80)};
-    command.scope = random.chance(30) ? Scope::partial : Scope::cluster;
-    if (random.chance(25)) command.confirm_within = random.chance(50) ? 3s : 20s;
-    if (command.confirm_within != Duration{}) unconfirmed_.insert(files->hash);
+    dbus::Apply command{is_in_place ? "" : files->text, random.chance(80)};
+    command.rollout.scope = random.chance(30) ? Scope::partial : Scope::cluster;
+    if (random.chance(25)) command.rollout.confirm_within = random.chance(50) ? 3s : 20s;
+    if (command.rollout.confirm_within != Duration{}) unconfirmed_.insert(files->hash);
     other_files[files->text] = files;
     if (is_in_place) host.before_edit = std::pair(std::exchange(host.files, files), files);
     say(nullptr, fmt::format("apply {}{}{}", files->text, is_in_place ? " in place" : "",
-                             command.confirm_within != Duration{} ? " with --confirm" : ""));
+                             command.rollout.confirm_within != Duration{} ? " with --confirm" : ""));
     last_apply_ = files->hash;
     const bool is_alone = open_applies_++ == 0;
     host.daemon->command(command, [=, this, &host](const dbus::Answer& answer) {
         --open_applies_;
-        if (!answer.error_name.empty()) {
+        if (answer.error) {
             if (!is_in_place || is_alone) failed_.insert(files->hash);
             if (is_in_place) undo_edit(host);
             return;
         }
         if (is_in_place) host.before_edit.reset();
         const auto whole = boost::json::parse(answer.text);
-        if (!is_alone || last_apply_ != files->hash || command.confirm_within != Duration{} || had_partition_) return;
+        if (!is_alone || last_apply_ != files->hash || command.rollout.confirm_within != Duration{} || had_partition_)
+            return;
         for (const auto& each : whole.at("directors").as_array())
             if (const auto& other = hosts.at(static_cast<std::size_t>(each.at("name").as_string().back() - '0'));
                 each.at("result") == "applied" && other.files->hash != files->hash)
@@ -118,25 +119,25 @@ void World::before_start(Host& host, const cluster::Store& store) {
 }
 
 void World::command_cluster(Action::Kind kind, Host& host, Random& random) {
-    using enum dbus::Command::Verb;
-    if (kind == Action::Kind::rekey) return host.daemon->command({dbus::Command::Verb::cluster, "", "rekey", ""});
+    if (kind == Action::Kind::rekey) return host.daemon->command(dbus::ClusterRekey{});
     if (kind == Action::Kind::added_server) {
         const auto& services = host.daemon->desired().config->services;
         if (services.empty()) return;
         const auto address = server_address(random.between(20, 21));
         const auto target = fmt::format("{}/{}:80", pick(random, services).name, to_string(address));
-        const auto* action = random.chance(60) ? "add" : "remove";
-        say(nullptr, fmt::format("{} {}", action, target));
+        const bool adds = random.chance(60);
+        say(nullptr, (adds ? "add " : "remove ") + target);
         forget_overrides([&address](const ServerName& name) { return name.second == to_string(address) + ":80"; });
-        return host.daemon->command({added, target, action, ""});
+        if (adds) return host.daemon->command(dbus::AddServer{target});
+        return host.daemon->command(dbus::RemoveServer{target});
     }
     if (!uses_rollouts) return;
     unconfirmed_.clear();
     served_.clear();
     last_apply_ = 0;
     ++open_applies_;
-    dbus::Command command{kind == Action::Kind::confirm ? confirm : rollback, "", "", ""};
-    command.scope = Scope::partial;
+    dbus::Command command = dbus::Rollback{.rollout = {.scope = Scope::partial}};
+    if (kind == Action::Kind::confirm) command = dbus::Confirm{};
     host.daemon->command(command, [this](const dbus::Answer&) { --open_applies_; });
 }
 
@@ -150,22 +151,22 @@ void World::forget_overrides(const std::function<bool(const ServerName&)>& fits)
 }
 
 // An order ends a drain only if its director has one. Otherwise it has not heard of the drain, and the drain wins.
-void World::order_everywhere(Host& host, const ServerName& name, dbus::Command command, bool takes_out) {
-    const bool is_weight = command.action == "weight";
+void World::order_everywhere(Host& host, const ServerName& name, dbus::OverrideServer command, bool takes_out) {
+    const bool is_weight = command.action == dbus::ServerAction::weight;
     const auto known = drains_.extract(name);
     const auto own = host.daemon->desired().is_running() ? admin_of(host, name) : std::nullopt;
-    const bool stays = is_weight || (host.daemon->is_idle() && !own && is_partitioned &&
-                                     command.scope != Scope::local && known && known.mapped() > partition_changed_);
+    const bool stays = is_weight || (host.daemon->is_idle() && !own && is_partitioned && !command.is_local && known &&
+                                     known.mapped() > partition_changed_);
     forget_overrides([&name](const ServerName& each) { return each == name; });
     if (known && stays) drains_.emplace(name, known.mapped());
-    if (command.scope == Scope::local) has_local_overrides_ = true;
+    if (command.is_local) has_local_overrides_ = true;
     if (!takes_out || command.expires != Duration{} || has_local_overrides_ || !host.daemon->is_idle())
         return host.daemon->command(std::move(command));
-    host.daemon->command(std::move(command), [this, name, given = now,
-                                              count = order_count_](const dbus::Answer& answer) {
-        if (answer.error_name.empty() && count == order_count_ && boost::json::parse(answer.text).at("stored") == true)
-            drains_.emplace(name, given);
-    });
+    host.daemon->command(
+        std::move(command), [this, name, given = now, count = order_count_](const dbus::Answer& answer) {
+            if (!answer.error && count == order_count_ && boost::json::parse(answer.text).at("stored") == true)
+                drains_.emplace(name, given);
+        });
 }
 
 // A director that was away gets the drains before its routers start.
@@ -204,7 +205,7 @@ void World::check_agreement() {
 void World::check_same_overrides() {
     const auto& first = hosts.front();
     for (auto& host : hosts) {
-        const auto members = host.daemon->status().cluster.members;
+        const auto members = host.daemon->status().cluster.members();
         if (std::ranges::count(members, true, &state::Member::is_connected) + 1 != std::ssize(hosts))
             fail(host, "a member is not connected");
         if (host.key != first.key) fail(host, "it has another key than d0");

@@ -23,7 +23,10 @@ void World::dial(Host& from, const cluster::Dial& dial) {
     if (is_partitioned)
         return at(now + kConnectTimeout, [this, wire] { transmit(wire, 0, cluster::Closed{0, "no answer"}); });
     if (std::ranges::count(secrets, dial.secret) == 0)
-        return transmit(wire, 0, cluster::Closed{0, secrets.empty() ? "Connection refused" : cluster::kWrongSecret});
+        return transmit(
+            wire, 0,
+            cluster::Closed{0, "refused",
+                            secrets.empty() ? cluster::CloseCause::other : cluster::CloseCause::wrong_secret});
     wire->ends[1] = {&*to, to->starts, accepted_ += 2};
     transmit(wire, 0, cluster::Opened{0, address_of(*to), dial.secret});
     transmit(wire, 1, cluster::Opened{0, address_of(from), dial.secret});

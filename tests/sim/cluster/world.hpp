@@ -229,7 +229,7 @@ private:
     void tick();
     void update_link(peers::Effects effects = {});
     void send_connections();
-    [[nodiscard]] director::HeardChoices choices_of_peers() const;
+    [[nodiscard]] director::RemoteChoices choices_of_peers() const;
 
     [[nodiscard]] director::Machine machine() const;
 
@@ -285,7 +285,7 @@ public:
     // world.cpp
     void at(Time time, std::function<void()> action) { queue_.emplace(std::max(time, now), std::move(action)); }
     void wait(Duration time);
-    [[nodiscard]] Duration delay(Duration most) { return Duration(delays_.between(1, most.count())); }
+    [[nodiscard]] Duration delay(Duration max) { return Duration(delays_.between(1, max.count())); }
     void say(const Host* host, const std::string& text);
     [[noreturn]] void fail(const Host& host, const std::string& what) const;
     void start(Host& host);
@@ -378,7 +378,7 @@ private:
     void interrupt(Random random);
     static void undo_edit(Host& host);
     void command_cluster(Action::Kind kind, Host& host, Random& random);
-    void order_everywhere(Host& host, const ServerName& name, dbus::Command command, bool takes_out);
+    void order_everywhere(Host& host, const ServerName& name, dbus::OverrideServer command, bool takes_out);
     void forget_overrides(const std::function<bool(const ServerName&)>& fits);
     void check_agreement();
     void check_same_overrides();

@@ -110,9 +110,9 @@ TEST(Dialog, KindsOfText) {
              Row{"ftp", "220-Welcome\r\nto this\r\n220 server\r\n", "ok: greeted", "QUIT\r\n"},
              Row{"ftp", "421 busy\r\n", "failed: expected '220', got '421 busy'", ""},
          }) {
-        const auto heard = talk(row.kind, {row.answer});
-        EXPECT_EQ(heard.result, row.result) << row.kind;
-        EXPECT_EQ(heard.sent, row.sent) << row.kind;
+        const auto outcome = talk(row.kind, {row.answer});
+        EXPECT_EQ(outcome.result, row.result) << row.kind;
+        EXPECT_EQ(outcome.sent, row.sent) << row.kind;
     }
 }
 

@@ -96,7 +96,7 @@ TEST_F(ReplicaTest, AMemberThatComesBackWithThisDirectorsIdIsNamed) {
     connection = std::get<Dial>(step().at(0)).connection;
     replica.on_event(now, Opened{connection, IpAddress::from_v4(2), secret_of("the key")});
     EXPECT_FALSE(say(Hello{1, 7, "a", {}}));
-    EXPECT_EQ(replica.members().at(0).why, kSameName);
+    EXPECT_EQ(replica.members().at(0).cause, CloseCause::same_name);
 }
 
 TEST_F(ReplicaTest, ACopyAtAnotherAddressDoesNotDisplaceAMember) {

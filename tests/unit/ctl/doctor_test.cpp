@@ -41,8 +41,8 @@ protected:
     std::vector<std::string> found() {
         std::vector<std::string> out;
         for (const auto& finding : findings()) {
-            EXPECT_FALSE(finding.command.empty()) << finding.what;
-            out.push_back(finding.what);
+            EXPECT_FALSE(finding.command.empty()) << finding.summary;
+            out.push_back(finding.summary);
         }
         return out;
     }
@@ -73,36 +73,39 @@ TEST_F(Doctors, NoticeAnswersThatTakeAnotherWay) {
 
 TEST_F(Doctors, NoticeThatThereAreTooManyConnections) {
     facts_.now->daemon.ipvs.limit = {
-        .connections = 5, .most = 5, .refused = 12, .displaced = 0, .delayed = 0, .last_refused = state::at(990)};
+        .connections = 5, .max = 5, .refused = 12, .displaced = 0, .delayed = 0, .last_refused = state::at(990)};
     EXPECT_THAT(findings(), ElementsAre(Finding{"new clients were refused, because there were too many connections",
                                                 "5 of 5 connections are in use, 12 were refused",
-                                                "sysctl -w net.ipv4.vs.conn_max=10", "full", true, state::at(990)}));
+                                                "sysctl -w net.ipv4.vs.conn_max=10", state::AlertKind::full, true,
+                                                state::at(990)}));
     facts_.now->taken = state::at(9000);
     EXPECT_THAT(found(), IsEmpty()) << "long ago";
 }
 
 TEST_F(Doctors, NoticeCertificatesAndLostCheckers) {
     server().checks.emplace_back().certificate_days = 3;
-    facts_.now->daemon.worker.state = state::WorkerState::lost;
+    facts_.now->daemon.checker.state = state::CheckerState::lost;
     EXPECT_THAT(found(),
                 ElementsAre(HasSubstr("the health checks do not run"), HasSubstr("certificate of 10.0.0.1:80 of web "
                                                                                  "expires soon")));
 }
 
 TEST_F(Doctors, NoticeClocksThatDiffer) {
-    auto& peer = facts_.now->cluster.peers.emplace_back();
+    auto& peer = facts_.now->cluster.directors.emplace_back();
     peer.name = "lb-b";
     peer.ready = true;
     peer.clock_ahead = std::chrono::seconds(2);
     EXPECT_THAT(found(), IsEmpty());
     peer.clock_ahead = std::chrono::seconds(-90);
     ASSERT_THAT(found(), ElementsAre(HasSubstr("the clock of lb-b differs")));
-    EXPECT_EQ(findings().front().evidence, "it is 90 s behind");
+    EXPECT_EQ(findings().front().detail, "it is 90 s behind");
 }
 
 TEST_F(Doctors, SayAFaultOnce) {
-    facts_.now->daemon.unable = "net.ipv4.ip_forward is 0, but a service uses NAT";
-    facts_.file.warnings = {{"net.ipv4.ip_forward is 0, but this service uses NAT", "f:1", "sysctl"}};
+    facts_.now->daemon.self_check_fault = state::SelfCheckFault::forwarding;
+    facts_.now->daemon.self_check_error = "net.ipv4.ip_forward is 0, but a service uses NAT";
+    facts_.file.warnings = {
+        {"net.ipv4.ip_forward is 0, but this service uses NAT", "f:1", "sysctl", state::HostFault::forwarding_off}};
     EXPECT_EQ(found().size(), 1U);
     facts_.file.warnings.clear();
     EXPECT_EQ(found().size(), 1U);

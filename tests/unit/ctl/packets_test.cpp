@@ -49,7 +49,7 @@ TEST_F(Journeys, WithNatEachLegMovesTheEnd) {
 TEST_F(Journeys, TheWayToTheServerOfAProxyIsNotJudged) {
     auto service = state::sample_service("web");
     service.forward = "proxy";
-    service.address = parse_endpoint("0.0.0.0:80");
+    service.addresses = {*parse_endpoint("0.0.0.0:80")};
     PacketTrace trace(*parse_client("203.0.113.7"), service);
     trace.add({false, "eth0", tcp(kFrom, kVirtual, kSyn)});
     EXPECT_THAT(trace.json(), testing::HasSubstr("The client gets no response. The packets to the server have"));

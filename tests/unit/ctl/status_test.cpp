@@ -19,7 +19,9 @@ std::string summed_up(state::Snapshot snapshot, const View& view) {
 TEST(CtlStatus, ReadsAtAGlance) {
     auto snapshot = state::sample();
     snapshot.services.pop_back();
-    state::sum_up(snapshot);
+    state::sum_up(snapshot,
+                  {state::Problem{state::Cause::other_config,
+                                  "lb-b has another configuration (12 minutes newer): weight of www differs"}});
     for (const auto* alert :
          {"last reload refused: 3:1: unknown key \"prioritty\"", "add server 10.0.0.1:80: No such file or directory",
           "\nlb-b has another configuration (12 minutes newer): weight of www differs\n"})

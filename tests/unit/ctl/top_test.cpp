@@ -16,11 +16,11 @@ namespace lvs::ctl {
 namespace {
 
 std::size_t widest_line(const std::string& text) {
-    std::size_t most = 0;
+    std::size_t max = 0;
     std::istringstream lines(text);
     for (std::string line; std::getline(lines, line);)
-        most = std::max(most, display_width(line));
-    return most;
+        max = std::max(max, display_width(line));
+    return max;
 }
 
 void answer(Top& top, const state::Snapshot& snapshot) {
@@ -51,13 +51,13 @@ TEST(Screens, TheBusiestOrTheWorstServiceComesFirst) {
     auto snapshot = state::large_sample(100, 1);
     snapshot.services[70].traffic.connection_rate = 1'000'000;
     snapshot.services[80].state = state::ServiceState::down;
-    const auto name = [&](state::Order order, std::uint32_t first) {
+    const auto name = [&](state::SortOrder order, std::uint32_t first) {
         return overview_of(snapshot, {"", order, first, 1}).services.at(0).name;
     };
-    EXPECT_EQ(name(state::Order::connections, 0), "service-70");
-    EXPECT_EQ(name(state::Order::connections, 1), "service-0");
-    EXPECT_EQ(name(state::Order::trouble, 0), "service-80");
-    const auto beyond = overview_of(snapshot, {"*-7?", state::Order::name, UINT32_MAX, UINT32_MAX});
+    EXPECT_EQ(name(state::SortOrder::connections, 0), "service-70");
+    EXPECT_EQ(name(state::SortOrder::connections, 1), "service-0");
+    EXPECT_EQ(name(state::SortOrder::health, 0), "service-80");
+    const auto beyond = overview_of(snapshot, {"*-7?", state::SortOrder::name, UINT32_MAX, UINT32_MAX});
     EXPECT_EQ(beyond.matching, 10U);
     EXPECT_TRUE(beyond.services.empty());
 }

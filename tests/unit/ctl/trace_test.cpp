@@ -29,7 +29,7 @@ constexpr const char* kTable =
 state::Service service() {
     state::Service out;
     out.name = "web";
-    out.address = parse_endpoint("192.0.2.10:80");
+    out.addresses = {*parse_endpoint("192.0.2.10:80")};
     out.protocol = "tcp";
     for (const auto* address : {"10.0.0.11:80", "10.0.0.12:80", "10.0.0.13:80"}) {
         auto& server = out.servers.emplace_back();
@@ -95,7 +95,7 @@ TEST(Trace, FindsAServiceInTheTable) {
     ASSERT_TRUE(first);
     EXPECT_EQ(first->persistence, 24);
     EXPECT_EQ(first->servers.size(), 1U);
-    web.address->port = 81;
+    web.addresses[0].port = 81;
     const auto second = parse_entry(kTable, web);
     ASSERT_TRUE(second);
     EXPECT_EQ(second->persistence, std::nullopt);
@@ -109,11 +109,11 @@ TEST(Trace, FindsAServiceInTheTable) {
     EXPECT_EQ(parse_entry(kTable, web)->scheduler, "rr");
     web.protocol = "sctp";
     EXPECT_FALSE(parse_entry(kTable, web));
-    web.address = parse_endpoint("[2001:db8::10]:80");
+    web.addresses = {*parse_endpoint("[2001:db8::10]:80")};
     web.protocol = "tcp";
     web.family = Family::ipv6;
     EXPECT_EQ(parse_entry(kTable, web)->persistence, 64);
-    web.address.reset();
+    web.addresses.clear();
     web.fwmark = 7;
     EXPECT_EQ(parse_entry(kTable, web)->scheduler, "wlc");
     web.family = Family::ipv4;
@@ -160,7 +160,7 @@ TEST(Trace, PersistenceEndsAtAServerWithWeight0) {
 
 TEST(Trace, AFirewallMarkTakesThePlaceOfTheAddress) {
     auto marked = service();
-    marked.address.reset();
+    marked.addresses.clear();
     marked.fwmark = 7;
     const auto kept = row("IP  CB007107 0000 00000007 0000 0A00000B 0000 NONE             240");
     EXPECT_EQ(next(tables({kept}, 32), marked), "10.0.0.11:80");

@@ -119,15 +119,15 @@ TEST_F(DbusHostile, WhoSaysNothingIsHeldWithoutHarm) {
 
 TEST_F(DbusHostile, NumberOfClientsIsBounded) {
     std::vector<Fd> held;
-    const std::size_t most = ::getuid() == 0 ? Listener::kClientsMax : Listener::kClientsPerUserMax;
-    for (std::size_t i = 0; i < most; ++i)
+    const std::size_t max = ::getuid() == 0 ? Listener::kClientsMax : Listener::kClientsPerUserMax;
+    for (std::size_t i = 0; i < max; ++i)
         held.push_back(connect_raw());
-    ASSERT_TRUE(until([&] { return server_.client_count() == most; }));
+    ASSERT_TRUE(until([&] { return server_.client_count() == max; }));
     const auto extra = connect_raw();
     EXPECT_TRUE(until([&] { return closed(extra); }));
-    EXPECT_EQ(server_.client_count(), most);
+    EXPECT_EQ(server_.client_count(), max);
     held.pop_back();
-    EXPECT_TRUE(until([&] { return server_.client_count() == most - 1; }));
+    EXPECT_TRUE(until([&] { return server_.client_count() == max - 1; }));
     EXPECT_TRUE(still_serves());
 }
 

@@ -28,7 +28,7 @@ std::vector<std::string> story(const Objects& before, const Objects& after) {
         std::string line = change.event == Event::changed ? "~" : change.event == Event::added ? "+" : "-";
         line += change.path.substr(std::string_view(kRoot).size());
         for (std::size_t i = 0; i < properties(change.kind).size(); ++i)
-            if ((change.properties >> i & 1U) != 0) line += std::string(" ") + properties(change.kind)[i].name;
+            if (change.properties.test(i)) line += std::string(" ") + properties(change.kind)[i].name;
         result.push_back(line);
     }
     return result;
@@ -110,7 +110,7 @@ TEST(DbusObjects, OnlyWhatChangedIsTold) {
     snapshot.routers[0].instances[1].master.reset();
     snapshot.daemon.config.last_ok = true;
     EXPECT_EQ(story(before, Objects(shared(snapshot), &before)),
-              (std::vector<std::string>{"~ ReloadOk", "~/router/web/ipv6 State Master", "~/service/http InByteRate",
+              (std::vector<std::string>{"~ ConfigLastOk", "~/router/web/ipv6 State Master", "~/service/http InByteRate",
                                         "~/service/http/server/_310_2e0_2e0_2e1_3a80 State EffectiveWeight",
                                         "~/service/http/server/_310_2e0_2e0_2e1_3a80/check/1 State Reason",
                                         "~/service/http/server/_310_2e0_2e0_2e2_3a80 Overrides"}));
@@ -142,7 +142,7 @@ TEST(DbusProperties, NamesAreUniqueAndFitTheMask) {
         std::set<std::string> names;
         for (const auto& property : properties(kind))
             EXPECT_TRUE(names.insert(property.name).second) << property.name;
-        EXPECT_LE(properties(kind).size(), 64U);
+        EXPECT_LE(properties(kind).size(), PropertySet().size());
         EXPECT_FALSE(names.empty());
     }
 }

@@ -67,16 +67,16 @@ TEST_F(DbusServer, PropertiesHaveTheDocumentedTypes) {
         return std::string(value == nullptr ? "" : value);
     };
     EXPECT_EQ(text(kBase, Kind::manager, "Version"), "0.1.0");
-    EXPECT_EQ(text(kBase, Kind::manager, "WorkerState"), "running");
+    EXPECT_EQ(text(kBase, Kind::manager, "CheckerState"), "running");
     EXPECT_EQ(text(kBase + "/router/web/ipv6", Kind::router, "Family"), "ipv6");
-    EXPECT_EQ(text(kBase + "/router/web/ipv4", Kind::router, "Master"), "192.0.2.1");
-    EXPECT_EQ(text(kBase + "/service/http", Kind::service, "Address"), "192.0.2.10:80");
-    EXPECT_EQ(text(kBase + "/service/mark", Kind::service, "Address"), "");
     EXPECT_EQ(text(kServerPath, Kind::server, "State"), "up");
     EXPECT_EQ(text(kServerPath, Kind::server, "Service"), "http");
     EXPECT_EQ(text(kBase + "/service/http/sorry", Kind::server, "State"), "standby");
     EXPECT_EQ(text(kServerPath + "/check/1", Kind::check, "Target"), "http://10.0.0.1/health");
-    EXPECT_EQ(text(kServerPath + "/check/1", Kind::check, "CertificateDays"), "-3");
+    std::int32_t days = 0;
+    const auto optional = get(client, kServerPath + "/check/1", interface_name(Kind::check), "CertificateDays");
+    ASSERT_GE(sd_bus_message_read(optional.get(), "v", "ai", 1, &days), 0);
+    EXPECT_EQ(days, -3);
     std::uint64_t since = 0;
     const auto answer = get(client, kServerPath, interface_name(Kind::server), "Since");
     ASSERT_GE(sd_bus_message_read(answer.get(), "v", "t", &since), 0);
@@ -89,7 +89,7 @@ TEST_F(DbusServer, EveryPropertyOfEveryObjectCanBeReadWithItsType) {
     for (const auto index : objects.all()) {
         const auto kind = objects.view(index).kind;
         for (const auto& property : properties(kind)) {
-            const auto answer = get(client, objects.path(index), interface_name(kind), property.name);
+            const auto answer = get(client, objects.path(index), interface_name(kind), property.name.c_str());
             ASSERT_TRUE(answer) << property.name;
             EXPECT_GE(sd_bus_message_enter_container(answer.get(), 'v', property.signature), 0)
                 << objects.path(index) << " " << property.name;

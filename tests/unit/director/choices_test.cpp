@@ -46,11 +46,11 @@ protected:
     }
     void set_master(Host& host, bool is_master) { host.engine.on_role(now, "r", Family::ipv4, is_master, changes); }
     void update(Host& host, const Host* other) {
-        HeardChoices heard{.is_on = true};
+        RemoteChoices remote{.is_on = true};
         if (other != nullptr)
             for (const auto& choice : other->choices.own())
-                heard.choices.push_back({choice, other == &d1});
-        host.choices.update(now, host.engine, heard, true, changes);
+                remote.choices.push_back({choice, other == &d1});
+        host.choices.update(now, host.engine, remote, true, changes);
     }
     void pass(Duration time) {
         for (const auto end = now + time; now < end; now += 10ms) {

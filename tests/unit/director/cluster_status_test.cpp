@@ -43,7 +43,12 @@ struct ClusterStatus : testing::Test {
     }
     [[nodiscard]] ClusterView view() const { return {kNow, 0, own, kNow - 20min, routers}; }
     [[nodiscard]] state::Peer peer() const { return peers_of({member}, view()).at(0); }
-    [[nodiscard]] std::vector<std::string> warnings() const { return warnings_of({peer()}, view()); }
+    [[nodiscard]] std::vector<std::string> warnings() const {
+        std::vector<std::string> out;
+        for (const auto& problem : problems_of({peer()}, view()))
+            out.push_back(alert_of(problem, {}).summary);
+        return out;
+    }
 
     peers::Report own;
     peers::Member member;
@@ -117,30 +122,31 @@ TEST_F(ClusterStatus, TheReportSaysWhyThisDirectorCannotTakeOver) {
     state::Snapshot snapshot;
     snapshot.routers = routers;
     peers::Report report;
-    const auto obstacle = [&] {
+    const auto not_ready_reason = [&] {
         sum_up(snapshot);
         fill_report(report, snapshot);
         return report.obstacle;
     };
-    EXPECT_EQ(obstacle(), "");
+    EXPECT_EQ(not_ready_reason(), "");
     EXPECT_THAT(report.roles, ElementsAre(peers::Role{peers::router_id(51, *IpAddress::parse("192.0.2.10")),
                                                       peers::RouterRole::master}));
     EXPECT_EQ(report.masters, 1U);
     snapshot.services.emplace_back().servers_up = 3;
-    EXPECT_EQ(obstacle(), "IPVS is not available");
+    EXPECT_EQ(not_ready_reason(), "IPVS is not available");
     EXPECT_EQ(report.servers_up, 3U);
     snapshot.daemon.ipvs.available = true;
-    EXPECT_EQ(obstacle(), "");
+    EXPECT_EQ(not_ready_reason(), "");
     auto& instance = snapshot.routers[0].instances[0];
-    instance.state = state::RouterState::waiting;
+    instance.state = state::RouterState::fault;
     instance.reason = "link";
-    EXPECT_EQ(obstacle(), "web waits for its link");
+    EXPECT_EQ(not_ready_reason(), "web waits for its link");
+    instance.fault = state::RouterFault::tracker;
     instance.reason = "fault: uplink";
-    EXPECT_EQ(obstacle(), "web has a fault: uplink");
+    EXPECT_EQ(not_ready_reason(), "web has a fault: uplink");
     instance.held = true;
-    EXPECT_EQ(obstacle(), "an operator holds web");
+    EXPECT_EQ(not_ready_reason(), "an operator holds web");
     snapshot.routers[0].instances.clear();
-    EXPECT_EQ(obstacle(), "it is starting");
+    EXPECT_EQ(not_ready_reason(), "it is starting");
 }
 
 TEST(ClusterLinks, AreTheInterfacesOfRoutersAndAddresses) {
@@ -155,19 +161,19 @@ TEST(ClusterLinks, AreTheInterfacesOfRoutersAndAddresses) {
 }
 
 TEST(ClusterWishes, EndWithTheirDirector) {
-    const Time heard{std::chrono::hours(1)};
+    const Time last_seen{std::chrono::hours(1)};
     const Duration lease = std::chrono::seconds(10);
     std::vector<peers::Member> members(2);
     members[0].last_report.unicast = IpAddress::parse("192.0.2.3");
     for (auto& member : members) {
         member.last_report.conn_sync.is_on = true;
         member.state = peers::PeerState::gone;
-        member.heard = heard;
+        member.heard = last_seen;
     }
-    const auto restarting = remote_directors_of(members, heard + lease, lease);
+    const auto restarting = remote_directors_of(members, last_seen + lease, lease);
     EXPECT_TRUE(restarting.has_multicast && restarting.unicast.size() == 1 && restarting.present.empty());
-    EXPECT_EQ(remote_directors_of(members, heard + lease + std::chrono::seconds(2), lease),
-              remote_directors_of({}, heard, lease));
+    EXPECT_EQ(remote_directors_of(members, last_seen + lease + std::chrono::seconds(2), lease),
+              remote_directors_of({}, last_seen, lease));
 }
 
 TEST(ClientNetwork, IsWhereTheAddressOfAServiceLives) {

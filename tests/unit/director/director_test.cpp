@@ -9,7 +9,6 @@ namespace {
 
 using namespace std::chrono_literals;
 using testing::HasSubstr;
-using Verb = dbus::Command::Verb;
 
 std::string router(const std::string& name, int vrid) {
     return fmt::format("[virtual_router.{}]\ninterface = 'eth0'\nvrid = {}\naddresses = ['192.0.2.{}/24']\n", name,
@@ -25,9 +24,9 @@ std::string service(const std::string& name, int port, const std::string& server
 
 TEST(Director, ASyncGroupIsHeldAndReleasedAsOne) {
     Rig rig(router("a", 1) + router("b", 2) + router("c", 3) + "[sync_group.g]\nrouters = ['a', 'b']\n");
-    (void)rig.command({Verb::router, "a", "hold", ""});
+    (void)rig.command(dbus::OverrideRouter{"a", dbus::RouterAction::hold});
     EXPECT_THAT(rig.desired().handoff->held, testing::ElementsAre("a", "b"));
-    (void)rig.command({Verb::router, "b", "release", ""});
+    (void)rig.command(dbus::OverrideRouter{"b", dbus::RouterAction::release});
     EXPECT_THAT(rig.desired().handoff->held, testing::IsEmpty());
 }
 
@@ -35,10 +34,9 @@ TEST(Director, AReloadReportsTheTrialsOfItsPlanWhileTheyAreFresh) {
     const auto next = service("web", 80, "'10.0.0.1:80', '10.0.0.2:80'");
     for (const Duration pause : {1s, 61s}) {
         Rig rig(service("web", 80, "'10.0.0.1:80'"));
-        EXPECT_THAT(rig.reload(Verb::plan, next).text, HasSubstr("1 of 1 servers pass"));
+        EXPECT_THAT(rig.plan(next).text, HasSubstr("1 of 1 servers pass"));
         rig.wait(pause);
-        EXPECT_THAT(rig.reload(Verb::apply, next).text,
-                    HasSubstr(pause == 1s ? "1 of 1 servers pass" : "were not tried"));
+        EXPECT_THAT(rig.apply(next).text, HasSubstr(pause == 1s ? "1 of 1 servers pass" : "were not tried"));
     }
 }
 
@@ -46,40 +44,40 @@ TEST(Director, ANewCheckThatOutlastsItsTrialCountsAsFailed) {
     Rig rig(service("web", 80, "'10.0.0.1:80'"));
     rig.runs_trials = false;
     const auto slow = "{ address = '10.0.0.2:80', check = { kind = 'tcp', timeout = '15s', interval = '15s' } }";
-    EXPECT_THAT(rig.reload(Verb::plan, service("web", 80, slow)).text,
+    EXPECT_THAT(rig.plan(service("web", 80, slow)).text,
                 testing::AllOf(HasSubstr("no result within 10s"), HasSubstr("needs --force")));
-    EXPECT_THAT(rig.reload(Verb::plan, service("web", 80, "'10.0.0.2:80'")).text, HasSubstr("were not tried"));
+    EXPECT_THAT(rig.plan(service("web", 80, "'10.0.0.2:80'")).text, HasSubstr("were not tried"));
 }
 
 TEST(Director, APlanShowsAnotherHostNameForTheSameAddress) {
     Rig rig(service("web", 80, "'old.test:80'"));
-    const auto plan = rig.reload(Verb::plan, service("web", 80, "'new.test:80'")).text;
+    const auto plan = rig.plan(service("web", 80, "'new.test:80'")).text;
     EXPECT_THAT(plan, testing::AllOf(HasSubstr("    - server old.test:80"), HasSubstr("    + server new.test:80")));
 }
 
 TEST(Director, AnOverrideStaysWithItsServerWhenServicesSwapTheirAddresses) {
     Rig rig(service("a", 80, "'10.0.0.1:80'") + service("b", 81, "'10.0.0.2:80'"));
-    (void)rig.command({Verb::server, "a/10.0.0.1:80", "maintenance", ""});
-    (void)rig.reload(Verb::apply, service("a", 81, "'10.0.0.1:80'") + service("b", 80, "'10.0.0.2:80'"));
+    (void)rig.command(dbus::OverrideServer{"a/10.0.0.1:80", dbus::ServerAction::maintenance});
+    (void)rig.apply(service("a", 81, "'10.0.0.1:80'") + service("b", 80, "'10.0.0.2:80'"));
     EXPECT_EQ(rig.director.status({}).services.at(0).servers.at(0).state, state::ServerState::maintenance);
 }
 
 TEST(Director, TheOverridesOfARemovedServerAreShownUntilTheyAreEnded) {
     Rig rig(service("web", 80, "'10.0.0.1:80', '10.0.0.2:80'"));
-    (void)rig.command({Verb::server, "web/10.0.0.2:80", "disable", ""});
-    (void)rig.command({Verb::server, "web/10.0.0.2:80", "weight", "", false, 3});
-    EXPECT_EQ(rig.director.status({}).daemon.alerts.at(0).what, "server 10.0.0.2:80 of web is taken out");
-    (void)rig.reload(Verb::apply, service("web", 80, "'10.0.0.1:80'"));
+    (void)rig.command(dbus::OverrideServer{"web/10.0.0.2:80", dbus::ServerAction::disable});
+    (void)rig.command(dbus::OverrideServer{"web/10.0.0.2:80", dbus::ServerAction::weight, 3});
+    EXPECT_EQ(rig.director.status({}).daemon.alerts.at(0).summary, "server 10.0.0.2:80 of web is taken out");
+    (void)rig.apply(service("web", 80, "'10.0.0.1:80'"));
     EXPECT_THAT(rig.director.status({}).daemon.absent_overrides, testing::ElementsAre("web/10.0.0.2:80"));
     EXPECT_THAT(rig.director.status({}).daemon.alerts, testing::IsEmpty());
-    (void)rig.command({Verb::server, "web/10.0.0.2:80", "enable", ""});
+    (void)rig.command(dbus::OverrideServer{"web/10.0.0.2:80", dbus::ServerAction::enable});
     EXPECT_THAT(rig.director.status({}).daemon.absent_overrides, testing::IsEmpty());
 }
 
 TEST(Director, ADrainedServerIsNoAlertUntilItsServiceHasNoOther) {
     Rig rig(service("web", 80, "'10.0.0.1:80', '10.0.0.2:80'"));
     const auto drain = [&rig](const std::string& server) {
-        (void)rig.command({Verb::server, server, "drain", "", true, 0, std::chrono::seconds(1)});
+        (void)rig.command(dbus::OverrideServer{server, dbus::ServerAction::drain, 0, "", std::chrono::seconds(1)});
         rig.wait(std::chrono::seconds(2));
     };
     drain("web/10.0.0.1:80");
@@ -90,7 +88,8 @@ TEST(Director, ADrainedServerIsNoAlertUntilItsServiceHasNoOther) {
     drain("web/10.0.0.2:80");
     status = rig.director.status({});
     EXPECT_EQ(status.services.at(0).state, state::ServiceState::down);
-    EXPECT_THAT(status.daemon.alerts, testing::ElementsAre(testing::Field(&state::Alert::kind, "service-down")));
+    EXPECT_THAT(status.daemon.alerts,
+                testing::ElementsAre(testing::Field(&state::Alert::kind, state::AlertKind::service_down)));
 }
 
 TEST(Director, AStartingServerKeepsItsWeightUnderAnAddressThatItsServiceGains) {
@@ -112,8 +111,8 @@ TEST(Director, AKernelWithoutIpvsIsAnAlertOnlyWhileAServiceNeedsIt) {
     readings.daemon.ipvs.last_error = "there is no IPVS";
     readings.lacks_ipvs = true;
     Rig rig(service("web", 80, "'10.0.0.1:80'"));
-    EXPECT_EQ(rig.director.status(readings).daemon.alerts.at(0).kind, "table");
-    (void)rig.reload(Verb::apply, router("r", 1));
+    EXPECT_EQ(rig.director.status(readings).daemon.alerts.at(0).kind, state::AlertKind::table);
+    (void)rig.apply(router("r", 1));
     EXPECT_THAT(rig.director.status(readings).daemon.alerts, testing::IsEmpty());
 }
 
@@ -150,10 +149,9 @@ TEST(Director, ARestartKeepsTheDeadlineOfADrainUnlessTheServerHasServedSince) {
 TEST(Director, APlanSaysThatTheFirstServiceReplacesTheEntryOfAnotherProgram) {
     Rig rig(router("r", 1));
     rig.foreign = *Rig(service("web", 80, "'10.0.0.1:80'")).desired().table;
-    EXPECT_THAT(rig.reload(Verb::plan, router("r", 1) + service("web", 80, "'10.0.0.2:80'")).text,
+    EXPECT_THAT(rig.plan(router("r", 1) + service("web", 80, "'10.0.0.2:80'")).text,
                 HasSubstr("would notice: lvsd replaces the entry that IPVS already has for TCP 192.0.2.1:80"));
-    EXPECT_THAT(rig.reload(Verb::plan, router("r", 1) + service("web", 81, "'10.0.0.2:81'")).text,
-                HasSubstr("would notice nothing"));
+    EXPECT_THAT(rig.plan(router("r", 1) + service("web", 81, "'10.0.0.2:81'")).text, HasSubstr("would notice nothing"));
 }
 
 TEST(Director, ACheckThatCannotRunRaisesAnAlertAndThenGivesWay) {
@@ -163,7 +161,7 @@ TEST(Director, ACheckThatCannotRunRaisesAnAlertAndThenGivesWay) {
     rig.director.handle(rig.now, CheckSkipped{id, "no such program"});
     EXPECT_THAT(rig.director.status({}).daemon.alerts, testing::IsEmpty()) << "once may be chance";
     rig.director.handle(rig.now, CheckSkipped{id, "no such program"});
-    EXPECT_EQ(rig.director.status({}).daemon.alerts.at(0).evidence, "tcp check of 10.0.0.1:80: no such program");
+    EXPECT_EQ(rig.director.status({}).daemon.alerts.at(0).detail, "tcp check of 10.0.0.1:80: no such program");
     rig.wait(11s);
     EXPECT_FALSE(rig.desired().trackers.value.at(kBalancing).good);
     rig.director.handle(rig.now, CheckResult{id, {true, "fine"}});

@@ -36,7 +36,7 @@ protected:
         EXPECT_EQ(errors(text), "");
         config_ = parsed(text).config.value();
         result_ = resolve_full_nat(config_, facts_, {});
-        return result_.shown["web"];
+        return result_.shown["web"].summary;
     }
 
     const std::string kVip = "'192.0.2.10/24'";
@@ -122,7 +122,7 @@ TEST_F(FullNatTest, OnlyAModuleThatKnowsTheIdleTimeoutGetsIt) {
         Rig rig(text);
         rig.host.full_nat = facts_;
         rig.wait(std::chrono::seconds(2));
-        EXPECT_THAT(rig.reload(dbus::Command::Verb::plan, text).text, testing::HasSubstr(R"("changes":false)"));
+        EXPECT_THAT(rig.plan(text).text, testing::HasSubstr(R"("changes":false)"));
         return rig.desired().table->begin()->second.dests.begin()->second.settings.idle_seconds;
     };
     for (const auto module : {Module::stock, Module::ours}) {
@@ -188,8 +188,7 @@ TEST_F(FullNatTest, TheTableFollowsTheFacts) {
     rig.host.full_nat.paths.at(ip("10.0.0.11")).source = ip("10.0.0.7");
     rig.wait(std::chrono::seconds(2));
     EXPECT_EQ(settings().sources, std::vector{ip("10.0.0.7")});
-    EXPECT_THAT(rig.reload(dbus::Command::Verb::plan, file(kVip, kInKernel)).text,
-                testing::HasSubstr(R"("changes":false)"));
+    EXPECT_THAT(rig.plan(file(kVip, kInKernel)).text, testing::HasSubstr(R"("changes":false)"));
 }
 
 TEST_F(FullNatTest, ThePlanSeesASourceAddressGo) {
@@ -198,7 +197,7 @@ TEST_F(FullNatTest, ThePlanSeesASourceAddressGo) {
     rig.host.full_nat = facts_;
     rig.director.handle(rig.now, RoleRead{"r", Family::ipv4, true});
     rig.wait(std::chrono::seconds(2));
-    const auto plan = rig.reload(dbus::Command::Verb::plan, file(kVip, keys)).text;
+    const auto plan = rig.plan(file(kVip, keys)).text;
     EXPECT_THAT(plan, testing::HasSubstr(R"("guarded":true)"));
     EXPECT_THAT(plan, testing::HasSubstr("the connections to web are cut"));
 }
@@ -207,18 +206,18 @@ class FailedClientsTest : public testing::Test {
 protected:
     // The alerts after the kernel has counted this for the two servers.
     std::vector<std::string> alerts_after(const ipvs::Counters& first, const ipvs::Counters& second,
-                                          std::uint64_t no_port = 0) {
+                                          std::uint64_t source_port_exhausted = 0) {
         auto table = *rig_.desired().table;
         auto& dests = table.begin()->second.dests;
         dests.begin()->second.counters = first;
-        dests.begin()->second.no_port = no_port;
+        dests.begin()->second.source_port_exhausted = source_port_exhausted;
         dests.rbegin()->second.counters = second;
         rig_.director.handle(rig_.now, KernelRead{&table, std::nullopt});
         std::vector<std::string> out;
         for (const auto& alert :
              rig_.director.status({.taken = state::WallTime(rig_.now.time_since_epoch()), .table = &table})
                  .daemon.alerts)
-            out.push_back(alert.kind + ": " + alert.command);
+            out.push_back(std::string(to_string(alert.kind)) + ": " + alert.command);
         return out;
     }
     Rig rig_{"[virtual_service.web]\naddress = '192.0.2.10:80'\nservers = ['10.0.0.11', '10.0.0.12']\n"};
@@ -256,7 +255,7 @@ TEST(FailedClients, ServersThatNeedNotAnswerThroughTheDirectorDoNotCount) {
 
 TEST_F(FailedClientsTest, ALackOfPortsIsAnAlertForAnHour) {
     EXPECT_THAT(alerts_after({9, 9, 9}, {}, 5), testing::IsEmpty()) << "before this lvsd";
-    EXPECT_THAT(alerts_after({9, 9, 9}, {}, 6), testing::ElementsAre(testing::StartsWith("no-port: ")));
+    EXPECT_THAT(alerts_after({9, 9, 9}, {}, 6), testing::ElementsAre(testing::StartsWith("source-port-exhausted: ")));
     rig_.wait(std::chrono::minutes(61));
     EXPECT_THAT(alerts_after({9, 9, 9}, {}, 6), testing::IsEmpty());
 }

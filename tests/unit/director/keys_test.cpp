@@ -176,7 +176,7 @@ const auto& history_without_reload(const std::string& text) {
 bool has_effect(const std::string& before, const std::string& after, bool needs_restart) {
     Rig changed(before);
     warm_up(changed);
-    const auto answer = changed.reload(dbus::Command::Verb::apply, after);
+    const auto answer = changed.apply(after);
     EXPECT_THAT(answer.text, testing::HasSubstr(R"("keys":[{)")) << after << answer.error_text;
     const auto warns = [](const std::string& line) { return line.contains("only after a restart"); };
     EXPECT_EQ(std::ranges::any_of(changed.warnings, warns), needs_restart) << after;

@@ -103,7 +103,7 @@ TEST(NotifyEnvironment, SaysWhatTheEventSays) {
 
 TEST(NotifyKey, OneObjectIsOneQueue) {
     EXPECT_EQ(notify_key(event(ev::vrrp_state, Subject::router, "web")),
-              notify_key(event(ev::vrrp_trouble, Subject::router, "web")));
+              notify_key(event(ev::vrrp_problem, Subject::router, "web")));
     EXPECT_NE(notify_key(event(ev::vrrp_state, Subject::router, "web")),
               notify_key(event(ev::service_state, Subject::service, "web")));
 }

@@ -42,8 +42,8 @@ TEST(ServersNamed, FindsAnOverrideWhoseServerIsGone) {
 }
 
 TEST(OverrideRequest, IsWhatTheActionSays) {
-    dbus::Command command;
-    command.action = "drain";
+    dbus::OverrideServer command;
+    command.action = dbus::ServerAction::drain;
     command.timeout = 30s;
     command.expires = 60s;
     const auto drain = override_request(Time(100s), command);
@@ -51,21 +51,19 @@ TEST(OverrideRequest, IsWhatTheActionSays) {
     EXPECT_EQ(drain->admin->mode, engine::Admin::draining);
     EXPECT_EQ(drain->admin->deadline, Time(130s));
     EXPECT_EQ(drain->admin->expires, Time(160s));
-    command.action = "undrain";
+    command.action = dbus::ServerAction::undrain;
     const auto undrain = override_request(Time(100s), command);
     ASSERT_TRUE(undrain);
     EXPECT_FALSE(undrain->is_weight);
     EXPECT_FALSE(undrain->admin);
-    command.action = "weight";
+    command.action = dbus::ServerAction::weight;
     command.weight = 65'536;
-    EXPECT_EQ(override_request(Time{}, command).error().error_name, "InvalidArgument");
+    EXPECT_EQ(override_request(Time{}, command).error().error, ErrorName::invalid_argument);
     command.weight = 5;
     EXPECT_EQ(override_request(Time{}, command)->weight->weight, Weight::of(5));
-    command.action = "reset-weight";
+    command.action = dbus::ServerAction::reset_weight;
     EXPECT_TRUE(override_request(Time{}, command)->is_weight);
     EXPECT_FALSE(override_request(Time{}, command)->weight);
-    command.action = "explode";
-    EXPECT_EQ(override_request(Time{}, command).error().error_text, "there is no action explode");
 }
 
 }  // namespace

@@ -31,9 +31,14 @@ public:
         return answer_.value();
     }
 
-    dbus::Answer reload(dbus::Command::Verb verb, const std::string& text) {
+    dbus::Answer plan(const std::string& text) {
         file_ = parsed(text);
-        return command({verb, "", "", "", true});
+        return command(dbus::Plan{});
+    }
+
+    dbus::Answer apply(const std::string& text) {
+        file_ = parsed(text);
+        return command(dbus::Apply{.force = true});
     }
 
     void wait(Duration time) {

@@ -96,10 +96,10 @@ TEST(Balancing, PositiveWeightsDoNotMakeUpForIt) {
 
 TEST(Balancing, APriorityThatIsLowAlreadyGetsAFault) {
     model::Config config;
-    config.routers.emplace_back().priority = *Priority::make(vrrp::kHandicapped);
+    config.routers.emplace_back().priority = *Priority::make(vrrp::kMaxPenalizedPriority);
     EXPECT_EQ(with_balancing(config, true).routers.front().track.back().weight, 0);
-    EXPECT_TRUE(vrrp::with_handicap({}, *Priority::make(vrrp::kHandicapped)).fault);
-    EXPECT_FALSE(vrrp::with_handicap({}, *Priority::make(vrrp::kHandicapped + 1)).fault);
+    EXPECT_TRUE(vrrp::with_penalty({}, *Priority::make(vrrp::kMaxPenalizedPriority)).fault);
+    EXPECT_FALSE(vrrp::with_penalty({}, *Priority::make(vrrp::kMaxPenalizedPriority + 1)).fault);
 }
 
 TEST(Balancing, PrioritiesKeepTheirOrderAndAreLow) {

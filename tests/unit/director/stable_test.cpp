@@ -215,12 +215,13 @@ TEST(Stable, TheLayoutsOfSharedMemory) {
     using Role = vrrp::Role;
     using Check = checkers::SavedResult;
     using Memory = proxy::SharedMemory;
-    expect_stable("roles", numbers(Saved::kFormat, Saved::kCapacity, sizeof(Saved), offsetof(Saved, key),
-                                   offsetof(Saved, role), offsetof(Saved, since), offsetof(Saved, verdict),
-                                   offsetof(Saved, routes), offsetof(Saved, checksum), offsetof(Saved, held),
-                                   offsetof(Saved, unicast), offsetof(Role, yields), offsetof(Role, last_sent),
-                                   offsetof(Role, interval), offsetof(Role, master), offsetof(Role, master_priority),
-                                   offsetof(Role, lower_since), offsetof(Role, became_master)));
+    expect_stable(
+        "roles",
+        numbers(Saved::kFormat, Saved::kCapacity, sizeof(Saved), offsetof(Saved, key), offsetof(Saved, role),
+                offsetof(Saved, since), offsetof(Saved, verdict), offsetof(Saved, routes), offsetof(Saved, checksum),
+                offsetof(Saved, held), offsetof(Saved, unicast), offsetof(Role, preempt_suspended),
+                offsetof(Role, last_sent), offsetof(Role, interval), offsetof(Role, master),
+                offsetof(Role, master_priority), offsetof(Role, lower_since), offsetof(Role, became_master)));
     expect_stable("results",
                   numbers(Check::kFormat, Check::kCapacity, sizeof(Check), offsetof(Check, at), offsetof(Check, state),
                           offsetof(Check, advice), offsetof(Check, weight_percent), offsetof(Check, reason)));

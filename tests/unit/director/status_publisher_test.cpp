@@ -39,7 +39,7 @@ TEST(PublishTimes, WhoAsksSoonAgainGetsTheSame) {
     EXPECT_FALSE(times.is_fresh(Time(20s)));
 }
 
-TEST(StatusLine, CountsMastersAndServersAndNamesTrouble) {
+TEST(StatusLine, CountsMastersAndServersAndNamesAFailure) {
     state::Snapshot snapshot;
     snapshot.daemon.config.last_ok = true;
     snapshot.routers.emplace_back().instances.resize(2);

@@ -34,12 +34,12 @@ TEST(CheckerStatus, RunsWhenAllWorkersDo) {
     status.on_start({});
     EXPECT_TRUE(status.is_started());
     status.on_worker(true, false, {});
-    EXPECT_EQ(status.measure(2, 1, {}).state, state::WorkerState::starting);
+    EXPECT_EQ(status.measure(2, 1, {}).state, state::CheckerState::starting);
     status.on_worker(true, true, {});
-    EXPECT_EQ(status.measure(2, 2, {}).state, state::WorkerState::running);
+    EXPECT_EQ(status.measure(2, 2, {}).state, state::CheckerState::running);
     status.on_worker(false, false, {});
     const auto& lost = status.measure(2, 1, {::getpid()});
-    EXPECT_EQ(lost.state, state::WorkerState::lost);
+    EXPECT_EQ(lost.state, state::CheckerState::lost);
     EXPECT_EQ(lost.restarts, 1U);
     EXPECT_EQ(lost.pid, static_cast<std::uint32_t>(::getpid()));
     EXPECT_GT(lost.memory, 0U);
@@ -71,7 +71,7 @@ TEST(NamedChecks, ATransitionIsToldOnceAndAReloadForgetsNothing) {
     EXPECT_FALSE(checks.on_transition(down)) << "a result may cross a reload";
 }
 
-TEST(KernelStatus, KnowsTroubleUntilItIsOver) {
+TEST(KernelStatus, KnowsAFailureUntilItIsOver) {
     KernelStatus status;
     metrics::Stats stats;
     const auto on = [&](const ipvs::ReconcileEvent& event) { return status.on_event(event, {}, {}, stats).size(); };
@@ -82,17 +82,17 @@ TEST(KernelStatus, KnowsTroubleUntilItIsOver) {
     status.on_version(true, 0x010203);
     EXPECT_EQ(status.status().version, "1.2.3");
     EXPECT_FALSE(status.wants_version(ipvs::Applied{}));
-    ipvs::Troubled trouble;
-    trouble.error = Error{std::make_error_code(std::errc::no_such_device), "x"};
-    EXPECT_GE(on(trouble), 1U);
-    EXPECT_EQ(on(trouble), 0U) << "an error that lasts is told once";
+    ipvs::Failed failure;
+    failure.error = Error{std::make_error_code(std::errc::no_such_device), "x"};
+    EXPECT_GE(on(failure), 1U);
+    EXPECT_EQ(on(failure), 0U) << "an error that lasts is told once";
     EXPECT_TRUE(status.has_failed());
     EXPECT_EQ(on(ipvs::Recovered{}), 1U);
     EXPECT_FALSE(status.has_failed());
     EXPECT_TRUE(status.wants_version(ipvs::Recovered{})) << "it may be another module now";
     EXPECT_EQ(stats.commands, 3U);
     EXPECT_EQ(stats.apply_failures, 2U);
-    EXPECT_EQ(on(trouble), 1U) << "it has come back";
+    EXPECT_EQ(on(failure), 1U) << "it has come back";
 }
 
 TEST(RepeatedDrift, BeginsWithTheSecondRepairAndEndsWhenTheTableIsLeftAlone) {
@@ -114,8 +114,7 @@ TEST(KernelStatus, TellsOfRefusedConnectionsNowAndThen) {
     const auto at = [](int minutes) { return Time(std::chrono::minutes(minutes)); };
     const auto wall = [](int minutes) { return state::WallTime(std::chrono::minutes(minutes)); };
     const auto reported = [&](std::uint64_t refused, int minute) {
-        const auto event =
-            status.on_limits({.connections = 5, .most = 5, .refused = refused}, at(minute), wall(minute));
+        const auto event = status.on_limits({.connections = 5, .max = 5, .refused = refused}, at(minute), wall(minute));
         return event ? event->details.at(0).second : "";
     };
     EXPECT_EQ(reported(7, 1), "") << "that was before";

@@ -52,8 +52,8 @@ protected:
         nft("table inet t {\n" + more + "\nchain c {\ntype " + head + ";\n" + rules + "\n}\n}");
     }
     void iptables(const std::string& rule) { load("iptables-nft-restore", "*filter\n-A INPUT " + rule + "\nCOMMIT\n"); }
-    [[nodiscard]] std::string obstacle(const Path& path = kNat, Tracking tracking = {}) const {
-        return judge(ruleset, tracking, path).obstacle;
+    [[nodiscard]] std::string blocker(const Path& path = kNat, Tracking tracking = {}) const {
+        return judge(ruleset, tracking, path).blocker;
     }
 
     Ruleset ruleset;
@@ -61,7 +61,7 @@ protected:
 
 TEST_F(Firewall, NamesTheRuleAndItsEffect) {
     chain("input", "tcp dport 22 accept; tcp dport 80 counter accept");
-    EXPECT_EQ(obstacle(), "a rule of the firewall can count its packets: table inet t, chain c, handle 3");
+    EXPECT_EQ(blocker(), "a rule of the firewall can count its packets: table inet t, chain c, handle 3");
     for (const auto& [rule, words] : std::vector<std::pair<const char*, const char*>>{
              {"log", "can log"},
              {"limit rate 5/second accept; drop", "can limit"},
@@ -89,7 +89,7 @@ TEST_F(Firewall, NamesTheRuleAndItsEffect) {
              {"counter tcp dport 22 accept", "can count"},
              {"ip saddr 203.0.113.1 accept; counter", "can count"}}) {
         chain("input", rule);
-        EXPECT_THAT(obstacle(), HasSubstr(words)) << rule;
+        EXPECT_THAT(blocker(), HasSubstr(words)) << rule;
     }
 }
 
@@ -116,25 +116,25 @@ TEST_F(Firewall, IgnoresEffectsThatThePacketsCannotReach) {
           "tcp dport vmap { 1-79 : drop, 80-90 : accept }; counter", "ip saddr 203.0.113.0/24 counter log drop",
           "iifname \"eth0\" accept; limit rate 3/minute log; counter drop", "meta length > 1000 accept"}) {
         chain("input", rule);
-        EXPECT_EQ(obstacle(), "") << rule;
+        EXPECT_EQ(blocker(), "") << rule;
     }
     nft("table ip6 t { chain c { type filter hook input priority 0; counter; }; }\n"
         "table inet asleep { flags dormant; chain c { type filter hook input priority 0; counter; }; }\n"
         "table inet late { chain c { type filter hook input priority 99; counter; }; chain unused { counter; }; }");
-    EXPECT_EQ(obstacle(), "");
-    EXPECT_THAT(obstacle(kNat6), HasSubstr("table ip6 t"));
+    EXPECT_EQ(blocker(), "");
+    EXPECT_THAT(blocker(kNat6), HasSubstr("table ip6 t"));
 }
 
 TEST_F(Firewall, FollowsJumpsAndReturns) {
     const auto* chains = "chain back { tcp dport 80 return; counter; }; chain counts { counter; }; chain empty { }";
     chain("input", "jump back; goto empty; counter", chains);
-    EXPECT_EQ(obstacle(), "");
+    EXPECT_EQ(blocker(), "");
     chain("input", "jump back; jump empty; counter", chains);
-    EXPECT_THAT(obstacle(), HasSubstr("chain c,"));
+    EXPECT_THAT(blocker(), HasSubstr("chain c,"));
     chain("input", "iifname vmap { \"eth0\" : goto empty, \"eth1\" : jump counts }", chains);
-    EXPECT_THAT(obstacle(), HasSubstr("chain counts,"));
+    EXPECT_THAT(blocker(), HasSubstr("chain counts,"));
     chain("input", "policy drop; tcp dport 80 ip saddr 10.0.0.0/8 accept; jump counts", chains);
-    EXPECT_EQ(obstacle(), "") << "only dropped packets get there";
+    EXPECT_EQ(blocker(), "") << "only dropped packets get there";
 }
 
 TEST_F(Firewall, TakesLinearTimeForChainsThatJumpManyTimes) {
@@ -144,80 +144,80 @@ TEST_F(Firewall, TakesLinearTimeForChainsThatJumpManyTimes) {
         chains += "chain n" + std::to_string(level) + " { " + jump + jump + "ip saddr 10.0.0.2 drop; }\n";
     }
     chain("input", "jump n0", chains);
-    EXPECT_EQ(obstacle(), "");
+    EXPECT_EQ(blocker(), "");
 }
 
 TEST_F(Firewall, SeesWhatSetsDo) {
     chain("input", "ip saddr @s drop", "set s { type ipv4_addr; flags timeout; counter; elements = { 10.1.1.1 }; }");
-    EXPECT_EQ(obstacle(), "");
+    EXPECT_EQ(blocker(), "");
     chain("input", "ip saddr @s accept", "set s { type ipv4_addr; counter; elements = { 10.1.1.1 }; }");
-    EXPECT_THAT(obstacle(), HasSubstr("can count"));
+    EXPECT_THAT(blocker(), HasSubstr("can count"));
     chain("input", "tcp dport 22 add @s { ip saddr }; ip saddr @s drop", "set s { type ipv4_addr; flags dynamic; }");
-    EXPECT_EQ(obstacle(), "");
+    EXPECT_EQ(blocker(), "");
     chain("input", "tcp dport 22 add @s { ip saddr }; ip saddr @s counter", "set s { type ipv4_addr; flags dynamic; }");
-    EXPECT_THAT(obstacle(), HasSubstr("can count"));
+    EXPECT_THAT(blocker(), HasSubstr("can count"));
     chain("input", "add @s { ip saddr limit rate over 9/second } drop", "set s { type ipv4_addr; flags dynamic; }");
-    EXPECT_THAT(obstacle(), HasSubstr("can limit"));
+    EXPECT_THAT(blocker(), HasSubstr("can limit"));
     chain("input", "tcp dport @s accept; counter",
           "set s { type inet_service; flags timeout; elements = { 80 timeout 1h }; }");
-    EXPECT_THAT(obstacle(), HasSubstr("can count")) << "the element expires without a transaction";
+    EXPECT_THAT(blocker(), HasSubstr("can count")) << "the element expires without a transaction";
     std::string many = "80";
     for (int port = 1000; port < 6000; ++port)
         many += ", " + std::to_string(port);
     chain("input", "tcp dport @s counter", "set s { type inet_service; elements = { " + many + " }; }");
-    EXPECT_THAT(obstacle(), HasSubstr("can count"));
+    EXPECT_THAT(blocker(), HasSubstr("can count"));
 }
 
 TEST_F(Firewall, KnowsTheConntrackStateInEachHook) {
     chain("input", "ct state established accept; counter");
-    EXPECT_THAT(obstacle(), HasSubstr("can count")) << "without an entry, each packet is new";
-    EXPECT_EQ(obstacle(kNat, kTracked), "");
-    EXPECT_THAT(obstacle(path_of(Forward::dr), kTracked), HasSubstr("net.ipv4.vs.conntrack is 1"));
+    EXPECT_THAT(blocker(), HasSubstr("can count")) << "without an entry, each packet is new";
+    EXPECT_EQ(blocker(kNat, kTracked), "");
+    EXPECT_THAT(blocker(path_of(Forward::dr), kTracked), HasSubstr("net.ipv4.vs.conntrack is 1"));
     chain("input", "ct state invalid counter");
-    EXPECT_EQ(obstacle(), "");
-    EXPECT_THAT(obstacle(kNat, kStrict), HasSubstr("can count"));
+    EXPECT_EQ(blocker(), "");
+    EXPECT_THAT(blocker(kNat, kStrict), HasSubstr("can count"));
     chain("filter hook prerouting priority raw", "ct state invalid counter");
-    EXPECT_THAT(obstacle(), HasSubstr("can count"));
+    EXPECT_THAT(blocker(), HasSubstr("can count"));
     chain("input", "ct state invalid drop");
-    EXPECT_THAT(obstacle(path_of(Forward::nat, "192.0.2.10:80", "10.0.0.11:80", model::Protocol::sctp)),
+    EXPECT_THAT(blocker(path_of(Forward::nat, "192.0.2.10:80", "10.0.0.11:80", model::Protocol::sctp)),
                 HasSubstr("drop some"));
     chain("output", "ct state new counter");
-    EXPECT_EQ(obstacle(), "");
-    EXPECT_THAT(obstacle(path_of(Forward::tun)), HasSubstr("can count"));
+    EXPECT_EQ(blocker(), "");
+    EXPECT_THAT(blocker(path_of(Forward::tun)), HasSubstr("can count"));
     chain("input", "ct state untracked counter");
-    EXPECT_EQ(obstacle(), "");
+    EXPECT_EQ(blocker(), "");
     chain("input", "ct state untracked counter", "chain raw { type filter hook prerouting priority raw; notrack; }");
-    EXPECT_THAT(obstacle(), HasSubstr("chain c,"));
+    EXPECT_THAT(blocker(), HasSubstr("chain c,"));
 }
 
 TEST_F(Firewall, KnowsWhichChainsForNatSeeThePackets) {
     chain("nat hook postrouting priority srcnat", "counter masquerade");
-    EXPECT_EQ(obstacle(), "");
+    EXPECT_EQ(blocker(), "");
     chain("nat hook prerouting priority dstnat", "counter");
-    EXPECT_THAT(obstacle(), HasSubstr("can count"));
-    EXPECT_EQ(obstacle(kNat, kTracked), "");
+    EXPECT_THAT(blocker(), HasSubstr("can count"));
+    EXPECT_EQ(blocker(kNat, kTracked), "");
     chain("nat hook prerouting priority dstnat", "tcp dport 50000 counter redirect to 22");
-    EXPECT_EQ(obstacle(), "");
+    EXPECT_EQ(blocker(), "");
     chain("nat hook prerouting priority dstnat", "tcp dport 80 redirect to 22");
-    EXPECT_THAT(obstacle(), HasSubstr("can change"));
+    EXPECT_THAT(blocker(), HasSubstr("can change"));
 }
 
 TEST_F(Firewall, KnowsTheWayOfEachMethod) {
     chain("forward", "ip saddr 10.0.0.11 tcp sport 8080 counter");
-    EXPECT_THAT(obstacle(), HasSubstr("can count"));
-    EXPECT_EQ(obstacle(path_of(Forward::dr)), "");
-    EXPECT_EQ(obstacle(path_of(Forward::fullnat)), "");
+    EXPECT_THAT(blocker(), HasSubstr("can count"));
+    EXPECT_EQ(blocker(path_of(Forward::dr)), "");
+    EXPECT_EQ(blocker(path_of(Forward::fullnat)), "");
     chain("postrouting", "ip daddr 192.0.2.10 tcp dport 80 counter");
-    EXPECT_THAT(obstacle(path_of(Forward::dr)), HasSubstr("can count"));
-    EXPECT_EQ(obstacle(path_of(Forward::tun)), "");
+    EXPECT_THAT(blocker(path_of(Forward::dr)), HasSubstr("can count"));
+    EXPECT_EQ(blocker(path_of(Forward::tun)), "");
     chain("output", "meta l4proto 4 counter");
-    EXPECT_THAT(obstacle(path_of(Forward::tun)), HasSubstr("can count"));
-    EXPECT_EQ(obstacle(), "");
+    EXPECT_THAT(blocker(path_of(Forward::tun)), HasSubstr("can count"));
+    EXPECT_EQ(blocker(), "");
     for (const auto& [hook, rule] : {std::pair("input", "tcp sport 8080 tcp dport 40000 counter"),
                                      std::pair("output", "ip saddr 192.0.2.10 tcp sport 80 tcp dport 40000 counter")}) {
         chain(hook, rule);
-        EXPECT_EQ(obstacle(), "");
-        EXPECT_THAT(obstacle(path_of(Forward::fullnat)), HasSubstr("can count")) << rule;
+        EXPECT_EQ(blocker(), "");
+        EXPECT_THAT(blocker(path_of(Forward::fullnat)), HasSubstr("can count")) << rule;
     }
 }
 
@@ -227,7 +227,7 @@ TEST_F(Firewall, LeavesOutClientsWhosePortARuleNames) {
     chain("forward", "tcp dport 3306 counter");
     EXPECT_EQ(judge(ruleset, {}, kNat), (Judgement{.least_port = 32768}));
     chain("forward", "tcp dport 50000 counter");
-    EXPECT_THAT(obstacle(), HasSubstr("can count"));
+    EXPECT_THAT(blocker(), HasSubstr("can count"));
 }
 
 TEST_F(Firewall, ReadsTheMatchesOfIptables) {
@@ -249,18 +249,18 @@ TEST_F(Firewall, ReadsTheMatchesOfIptables) {
              {"-p tcp --tcp-flags PSH PSH -j DROP", "drop some"},
              {"-j MARK --set-mark 1", "can change"}}) {
         iptables(rule);
-        EXPECT_THAT(obstacle(), HasSubstr(words)) << rule;
+        EXPECT_THAT(blocker(), HasSubstr(words)) << rule;
     }
     nft("");
     load("iptables-nft -A INPUT -j ACCEPT");
-    EXPECT_EQ(obstacle(), "");
+    EXPECT_EQ(blocker(), "");
     nft("table ip filter { chain input { type filter hook input priority 0; counter accept; }; }");
-    EXPECT_THAT(obstacle(), HasSubstr("can count")) << "somebody has asked for this counter";
+    EXPECT_THAT(blocker(), HasSubstr("can count")) << "somebody has asked for this counter";
     nft("table ip filter { chain INPUT { type filter hook input priority 0; iif lo accept; counter accept; }; }");
-    EXPECT_THAT(obstacle(), HasSubstr("can count"));
+    EXPECT_THAT(blocker(), HasSubstr("can count"));
     nft("");
     ruleset.legacy_nat = {Family::ipv4};
-    EXPECT_THAT(obstacle(), HasSubstr("iptables-legacy"));
+    EXPECT_THAT(blocker(), HasSubstr("iptables-legacy"));
 }
 
 TEST_F(Firewall, PermitsFirewalldAndUfw) {
@@ -272,10 +272,10 @@ TEST_F(Firewall, PermitsFirewalldAndUfw) {
         const Judgement permit{.skips_counters = program.contains("ufw")};
         for (const auto& path : {kNat, kNat6, path_of(Forward::dr), path_of(Forward::tun)})
             EXPECT_EQ(judge(ruleset, {}, path), permit) << program;
-        EXPECT_EQ(obstacle(kNat, kTracked), "") << program;
-        EXPECT_EQ(obstacle(path_of(Forward::fullnat), kTracked), "") << program;
+        EXPECT_EQ(blocker(kNat, kTracked), "") << program;
+        EXPECT_EQ(blocker(path_of(Forward::fullnat), kTracked), "") << program;
     }
-    EXPECT_THAT(obstacle(path_of(Forward::nat, "192.0.2.10:22")), HasSubstr("chain ufw-user-input")) << "ufw limit";
+    EXPECT_THAT(blocker(path_of(Forward::nat, "192.0.2.10:22")), HasSubstr("chain ufw-user-input")) << "ufw limit";
 }
 
 TEST(Attributes, AcceptAnyBytes) {

@@ -129,7 +129,7 @@ public:
     }
 
 private:
-    std::size_t number(std::size_t most) { return std::uniform_int_distribution<std::size_t>(0, most)(random_); }
+    std::size_t number(std::size_t max) { return std::uniform_int_distribution<std::size_t>(0, max)(random_); }
     template <class Items>
     std::string_view pick(const Items& items) {
         return items[number(items.size() - 1)];

@@ -120,7 +120,7 @@ private:
         answer_extension(LVSD_IPVS_CMD_GET_LIMITS, std::nullopt, std::nullopt);
         auto& message = out_.back();
         append(message, LVSD_IPVS_ATTR_CONNECTIONS, limits->connections);
-        append(message, LVSD_IPVS_ATTR_CONN_MAX, limits->most);
+        append(message, LVSD_IPVS_ATTR_CONN_MAX, limits->max);
         append(message, LVSD_IPVS_ATTR_REFUSED, limits->refused);
         append(message, LVSD_IPVS_ATTR_DISPLACED, limits->displaced);
         append(message, LVSD_IPVS_ATTR_DELAYED, limits->delayed);

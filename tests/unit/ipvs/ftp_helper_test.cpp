@@ -19,16 +19,16 @@ constexpr const char* kFtp = "TCP  21      3      ftp              \n";
 
 TEST(FtpHelper, IsThereForThePortsThatAreListed) {
     const auto listed = std::string(kHeading) + kFtp + "TCP  2121    0      ftp              \n";
-    EXPECT_THAT(helper_trouble(listed, {21}), IsEmpty());
-    EXPECT_THAT(helper_trouble(listed, {21, 2121}), IsEmpty());
-    EXPECT_THAT(helper_trouble(listed, {}), IsEmpty());
-    EXPECT_THAT(helper_trouble(listed, {2122}), HasSubstr("does not serve port 2122"));
-    EXPECT_THAT(helper_trouble(listed, {2122}), HasSubstr("`options ip_vs_ftp ports=21,2121,2122`"));
+    EXPECT_THAT(helper_failure(listed, {21}), IsEmpty());
+    EXPECT_THAT(helper_failure(listed, {21, 2121}), IsEmpty());
+    EXPECT_THAT(helper_failure(listed, {}), IsEmpty());
+    EXPECT_THAT(helper_failure(listed, {2122}), HasSubstr("does not serve port 2122"));
+    EXPECT_THAT(helper_failure(listed, {2122}), HasSubstr("`options ip_vs_ftp ports=21,2121,2122`"));
 }
 
 TEST(FtpHelper, IsNotThere) {
     for (const auto* listed : {"", kHeading})
-        EXPECT_THAT(helper_trouble(listed, {}), HasSubstr("load the module ip_vs_ftp"));
+        EXPECT_THAT(helper_failure(listed, {}), HasSubstr("load the module ip_vs_ftp"));
 }
 
 class HelperTest : public ::testing::Test {
@@ -37,7 +37,7 @@ protected:
 
     void list(const std::string& text) const { std::ofstream(path_) << text; }
     void reconcile() {
-        helper_.reconcile({21}, [this](const std::string& trouble) { reported_.push_back(trouble); });
+        helper_.reconcile({21}, [this](const std::string& failure) { reported_.push_back(failure); });
     }
     void loaded() { std::exchange(done_, nullptr)(); }
 
@@ -64,7 +64,7 @@ TEST_F(HelperTest, IsLoadedWhenItIsMissing) {
     EXPECT_THAT(reported_, IsEmpty());
 }
 
-TEST_F(HelperTest, TroubleIsToldOnceUntilItIsOver) {
+TEST_F(HelperTest, AFailureIsToldOnceUntilItIsOver) {
     list(kHeading);
     for (int i = 0; i < 3; ++i) {
         reconcile();

@@ -261,11 +261,11 @@ TEST_F(KernelTest, TellsTheLimitOnConnectionsIfTheModuleDoes) {
         return wait(answer).value();
     };
     EXPECT_FALSE(ask_ours()) << "an older module of ours";
-    fake_.limits = Limits{.connections = 4, .most = 5, .refused = 1ULL << 33U, .displaced = 7, .delayed = 8};
+    fake_.limits = Limits{.connections = 4, .max = 5, .refused = 1ULL << 33U, .displaced = 7, .delayed = 8};
     const auto told = ask_ours();
     ASSERT_TRUE(told);
     EXPECT_EQ(told->connections, 4U);
-    EXPECT_EQ(told->most, 5U);
+    EXPECT_EQ(told->max, 5U);
     EXPECT_EQ(told->refused, 1ULL << 33U);
     EXPECT_EQ(told->displaced, 7U);
     EXPECT_EQ(told->delayed, 8U);

@@ -32,7 +32,7 @@ std::string words(const Effects& effects) {
         if (std::holds_alternative<StartApply>(effect)) out += "apply ";
         if (std::holds_alternative<Applied>(effect)) out += "applied ";
         if (std::holds_alternative<Drifted>(effect)) out += "drifted ";
-        if (std::holds_alternative<Troubled>(effect)) out += "troubled ";
+        if (std::holds_alternative<Failed>(effect)) out += "failed ";
         if (std::holds_alternative<Recovered>(effect)) out += "recovered ";
         if (std::holds_alternative<Adopted>(effect)) out += "took-over ";
         if (std::holds_alternative<Stopped>(effect)) out += "stopped ";
@@ -195,16 +195,16 @@ TEST_F(ReconcileTest, ReclaimsWhatAFormerRunLeft) {
     EXPECT_EQ(machine_.owned(), Owned{kWeb});
 }
 
-TEST_F(ReconcileTest, TroubleIsToldAndTriedAgainLaterAndLater) {
+TEST_F(ReconcileTest, AFailureIsToldAndTriedAgainLaterAndLater) {
     const auto failure = [] { return fail(std::errc::protocol_not_supported, "ipvs: none"); };
     EXPECT_EQ(want(one(kWeb)), "read-all");
-    EXPECT_EQ(read(failure()), "troubled");
-    EXPECT_EQ(last<Troubled>().error->context, "ipvs: none");
+    EXPECT_EQ(read(failure()), "failed");
+    EXPECT_EQ(last<Failed>().error->context, "ipvs: none");
     for (const auto wait : {1s, 2s, 4s, 8s, 16s, 30s, 30s}) {
-        EXPECT_EQ(last<Troubled>().retry_after, wait);
+        EXPECT_EQ(last<Failed>().retry_after, wait);
         EXPECT_EQ(at(wait - 1ns), "");
         EXPECT_EQ(at(1ns), "read-all");
-        EXPECT_EQ(read(failure()), "troubled");
+        EXPECT_EQ(read(failure()), "failed");
     }
     at(30s);
     EXPECT_EQ(read(Table{}), "apply");
@@ -229,7 +229,7 @@ TEST_F(ReconcileTest, ARefusedServiceIsTriedLaterAndDriftOfOthersIsRepairedMeanw
     report.errors.push_back(
         {{Verb::add_service, kMail, {}, {}, {}}, {std::make_error_code(std::errc::invalid_argument), "x"}});
     applied(report);
-    EXPECT_EQ(read(one(kWeb)), "troubled");
+    EXPECT_EQ(read(one(kWeb)), "failed");
     EXPECT_EQ(machine_.refused(), std::set{kMail});
     EXPECT_FALSE(machine_.is_settled());
     EXPECT_EQ(after([&](Effects& out) { machine_.reconcile_now(now_, out); }), "read-all");
@@ -244,16 +244,16 @@ TEST_F(ReconcileTest, ARefusedServiceIsTriedLaterAndDriftOfOthersIsRepairedMeanw
     EXPECT_TRUE(machine_.is_settled());
 }
 
-TEST_F(ReconcileTest, ARefusedCommandIsTroubleAndTheRestStands) {
+TEST_F(ReconcileTest, ARefusedCommandIsAFailureAndTheRestStands) {
     want(one(kWeb));
     read(Table{});
     ApplyReport report;
     report.errors.push_back(
         {last<StartApply>().job.commands[0], {std::make_error_code(std::errc::invalid_argument), "x"}});
     EXPECT_EQ(applied(report), "read-some");
-    EXPECT_EQ(read(Table{}), "troubled");
-    EXPECT_EQ(last<Troubled>().errors.size(), 1U);
-    EXPECT_EQ(at(1s), "read-all") << "after trouble the whole table is read";
+    EXPECT_EQ(read(Table{}), "failed");
+    EXPECT_EQ(last<Failed>().errors.size(), 1U);
+    EXPECT_EQ(at(1s), "read-all") << "after a failure the whole table is read";
 }
 
 TEST_F(ReconcileTest, AChangeDuringARefusedCycleIsTriedAtOnce) {
@@ -264,7 +264,7 @@ TEST_F(ReconcileTest, AChangeDuringARefusedCycleIsTriedAtOnce) {
         {last<StartApply>().job.commands[0], {std::make_error_code(std::errc::invalid_argument), "x"}});
     EXPECT_EQ(change(kWeb, 5), "");
     applied(report);
-    ASSERT_EQ(read(Table{}), "troubled read-all");
+    ASSERT_EQ(read(Table{}), "failed read-all");
     ASSERT_EQ(read(Table{}), "apply");
     applied();
     EXPECT_EQ(read(one(kWeb, 5)), "applied recovered");
@@ -278,17 +278,17 @@ TEST_F(ReconcileTest, ARefusedServiceThatHasNotChangedWaits) {
         {last<StartApply>().job.commands[0], {std::make_error_code(std::errc::invalid_argument), "x"}});
     EXPECT_EQ(change(kWeb, 1), "");
     applied(report);
-    EXPECT_EQ(read(Table{}), "troubled");
+    EXPECT_EQ(read(Table{}), "failed");
     EXPECT_EQ(change(kWeb, 1), "");
     EXPECT_EQ(machine_.deadline(), now_ + 1s);
 }
 
-TEST_F(ReconcileTest, WhatTheKernelDoesNotShowIsTrouble) {
+TEST_F(ReconcileTest, WhatTheKernelDoesNotShowIsAFailure) {
     want(one(kWeb));
     read(Table{});
     applied();
-    EXPECT_EQ(read(one(kWeb, 7)), "troubled");
-    EXPECT_NE(last<Troubled>().error->context.find("set server 10.0.0.1:80"), std::string::npos);
+    EXPECT_EQ(read(one(kWeb, 7)), "failed");
+    EXPECT_NE(last<Failed>().error->context.find("set server 10.0.0.1:80"), std::string::npos);
 }
 
 TEST_F(ReconcileTest, AFatalErrorSkipsTheReadBack) {
@@ -296,7 +296,7 @@ TEST_F(ReconcileTest, AFatalErrorSkipsTheReadBack) {
     read(Table{});
     ApplyReport report;
     report.fatal = Error{std::make_error_code(std::errc::operation_not_permitted), "ipvs: no"};
-    EXPECT_EQ(applied(report), "troubled");
+    EXPECT_EQ(applied(report), "failed");
 }
 
 TEST_F(ReconcileTest, StopRemovesWhatIsOursOrKeepsIt) {
@@ -324,7 +324,7 @@ TEST_F(ReconcileTest, StopRemovesAServiceWithARefusedServer) {
     applied(report);
     auto kernel = one(kWeb);
     kernel[kWeb].dests.clear();
-    EXPECT_EQ(read(kernel), "troubled");
+    EXPECT_EQ(read(kernel), "failed");
     EXPECT_EQ(stop(OnStop::remove), "read-some");
     ASSERT_EQ(read(kernel), "apply");
     EXPECT_EQ(to_string(last<StartApply>().job.commands.at(0)), "delete service TCP 192.0.2.10:80");
@@ -342,7 +342,7 @@ TEST_F(ReconcileTest, StopWaitsForTheRunningCycleAndGivesUpAfterOneTry) {
     want(one(kWeb));
     EXPECT_EQ(stop(OnStop::remove), "");
     EXPECT_EQ(read(one(kWeb)), "read-some") << "not ours yet, so nothing to write, only to remove";
-    EXPECT_EQ(read(fail(std::errc::io_error, "x")), "troubled stopped");
+    EXPECT_EQ(read(fail(std::errc::io_error, "x")), "failed stopped");
 }
 
 // ---- histories ------------------------------------------------------------------------------------------
@@ -357,7 +357,7 @@ public:
         boot();
     }
 
-    void troubled_step() {
+    void failed_step() {
         now_ += std::chrono::milliseconds(random_.below(3000));
         switch (random_.below(8)) {
             case 0:
@@ -377,7 +377,7 @@ public:
         }
     }
 
-    // No more trouble: what is desired must be there before long, what is foreign must be untouched.
+    // No more faults: what is desired must be there before long, what is foreign must be untouched.
     void calm_down() {
         module_present_ = true;
         faults_ = false;
@@ -492,7 +492,7 @@ TEST(ReconcileHistory, ConvergesWhateverHappenedAndTouchesNothingForeign) {
         SCOPED_TRACE("seed " + std::to_string(seed));
         World world(seed);
         for (int n = 0; n < 150; ++n)
-            world.troubled_step();
+            world.failed_step();
         world.calm_down();
         world.check();
     }

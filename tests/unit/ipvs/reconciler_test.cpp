@@ -105,7 +105,7 @@ TEST_F(ReconcilerTest, WaitsForTheModuleAndRecovers) {
     fake_.family = 0;
     start();
     reconciler_->set_desired(test::RandomTables(5).table(4));
-    ASSERT_TRUE(wait([this] { return count<Troubled>() >= 2; }));
+    ASSERT_TRUE(wait([this] { return count<Failed>() >= 2; }));
     fake_.family = 40;
     ASSERT_TRUE(settle());
     EXPECT_EQ(count<Recovered>(), 1U);
@@ -230,11 +230,11 @@ TEST_F(OurModule, ARefusedServiceKeepsNobodyBack) {
     fake_.refuse_command = fake_.refuse_step;
     start(1h);
     reconciler_->set_desired(desired);
-    ASSERT_TRUE(wait([this] { return count<Troubled>() >= 2; }));
+    ASSERT_TRUE(wait([this] { return count<Failed>() >= 2; }));
     EXPECT_TRUE(same_settings(fake_.table, rest));
     EXPECT_EQ(reconciler_->refused(), std::set{bad});
-    const auto& told = std::get<Troubled>(
-        *std::ranges::find_if(events_, [](const auto& event) { return std::holds_alternative<Troubled>(event); }));
+    const auto& told = std::get<Failed>(
+        *std::ranges::find_if(events_, [](const auto& event) { return std::holds_alternative<Failed>(event); }));
     ASSERT_EQ(told.errors.size(), 1U);
     EXPECT_EQ(told.errors[0].command.service, bad);
     fake_.refuse_step = fake_.refuse_command = {};

@@ -54,7 +54,7 @@ TEST(Exposition, SamplesOfEveryKind) {
           "lvsd_ipvs_drift_repairs_total 3\n",
           "lvsd_vrrp_master{router=\"web\",family=\"ipv4\"} 1\n",
           "lvsd_vrrp_adverts_ignored_total{router=\"web\",family=\"ipv6\",reason=\"ttl\"} 2\n",
-          "lvsd_vrrp_state_age_seconds{router=\"web\",family=\"ipv4\"} 7\n",
+          "lvsd_vrrp_state_change_timestamp_seconds{router=\"web\",family=\"ipv4\"} 1700000003\n",
           "lvsd_vrrp_advert_interval_seconds{router=\"web\",family=\"ipv4\"} 0.1\n",
           "lvsd_service_state{service=\"http\",state=\"degraded\"} 1\n",
           "lvsd_service_connections_total{service=\"mark\"} 200\n",
@@ -64,7 +64,7 @@ TEST(Exposition, SamplesOfEveryKind) {
           "lvsd_server_in_bytes_total{service=\"http\",server=\"10.0.0.1:80\"} 103\n",
           "lvsd_check_runs_total{service=\"http\",server=\"10.0.0.1:80\",kind=\"http\","
           "target=\"http://10.0.0.1/health\",check=\"1\"} 50\n",
-          "lvsd_check_lag_seconds{which=\"p99\"} 0.002\n",
+          "lvsd_check_lag_seconds{stat=\"p99\"} 0.002\n",
           "lvsd_vrrp_discarded_total{reason=\"vrid\"} 5\n",
           "lvsd_channel_authenticated 1\n",
           "lvsd_channel_ignored_total{reason=\"replay\"} 7\n",
@@ -75,7 +75,7 @@ TEST(Exposition, SamplesOfEveryKind) {
           "lvsd_notify_runs_total{result=\"ok\"} 6\n",
           "lvsd_vrrp_late_adverts_total{router=\"web\",family=\"ipv6\"} 4\n",
           "lvsd_vrrp_worst_advert_lateness_seconds{router=\"web\",family=\"ipv4\"} 0.0055\n",
-          "lvsd_server_out_packet_rate{service=\"http\",server=\"10.0.0.1:80\"} 107\n",
+          "lvsd_server_out_packets_total{service=\"http\",server=\"10.0.0.1:80\"} 102\n",
           "lvsd_server_overridden{service=\"http\",server=\"10.0.0.1:80\",override=\"weight\"} 1\n",
           "lvsd_check_last_lag_seconds{service=\"http\",server=\"10.0.0.1:80\",kind=\"http\","
           "target=\"http://10.0.0.1/health\",check=\"1\"} 5.6e-05\n"})
@@ -87,7 +87,7 @@ TEST(Exposition, TheTrafficOfServersCanBeLeftOut) {
     const auto all = lines(whole(snapshot));
     snapshot.server_traffic = false;
     const auto text = whole(snapshot);
-    for (const auto* left_out : {"lvsd_server_in_bytes", "lvsd_server_connections", "lvsd_server_out_packet_rate"})
+    for (const auto* left_out : {"lvsd_server_in_bytes", "lvsd_server_connections", "lvsd_server_out_packets"})
         EXPECT_THAT(text, Not(HasSubstr(left_out)));
     for (const auto* kept :
          {"lvsd_server_up{", "lvsd_server_weight{", "lvsd_service_in_bytes_total{", "lvsd_check_runs"})

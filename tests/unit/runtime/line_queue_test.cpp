@@ -40,7 +40,7 @@ TEST(LineQueue, NobodyWaitsForAJournalThatTakesNothingAndWhatIsLostIsCounted) {
     auto& journal = *new Journal;
     journal.queue.add({"0"});
     journal.has_first.get_future().wait();
-    for (std::size_t i = 1; i <= LineQueue::kMost + 1000; ++i)
+    for (std::size_t i = 1; i <= LineQueue::kMax + 1000; ++i)
         journal.queue.add({std::to_string(i)});  // would not return
     EXPECT_FALSE(journal.queue.flush(1ms));
     journal.opened.set_value();
@@ -50,7 +50,7 @@ TEST(LineQueue, NobodyWaitsForAJournalThatTakesNothingAndWhatIsLostIsCounted) {
     const auto taken = journal.lines.size();
     EXPECT_EQ(journal.lines.at(taken - 1), "after");
     EXPECT_EQ(journal.lines.at(taken - 2), "lost 1000");
-    EXPECT_EQ(journal.lines.at(taken - 3), std::to_string(LineQueue::kMost));
+    EXPECT_EQ(journal.lines.at(taken - 3), std::to_string(LineQueue::kMax));
 }
 
 }  // namespace

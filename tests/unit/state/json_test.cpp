@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include <gtest/gtest.h>
 
+#include "generated.hpp"
 #include "sample.hpp"
 
 namespace lvs::state {
@@ -11,6 +12,13 @@ TEST(StateJson, RoundTripKeepsEveryMember) {
     const auto back = parse_json(to_json(snapshot));
     ASSERT_TRUE(back) << to_string(back.error());
     EXPECT_EQ(*back, snapshot);
+}
+
+TEST(StateJson, GeneratedSnapshotsRoundTrip) {
+    for (unsigned seed = 0; seed < 10; ++seed) {
+        const auto text = to_json(generated_sample(seed, seed == 0));
+        EXPECT_EQ(to_json(parse_json(text).value()), text);
+    }
 }
 
 TEST(StateJson, EmptySnapshotRoundTrips) {
@@ -25,25 +33,26 @@ TEST(StateJson, ReadsAsDocumented) {
     snapshot.routers = {{"web", "eth0", 51, {RouterInstance{}}}};
     EXPECT_EQ(
         to_json(snapshot),
-        R"({"taken_us":1700000000123456,"daemon":{"version":"","hostname":"","pid":0,"started_us":0,"unable":"",)"
+        R"({"taken_us":1700000000123456,"daemon":{"version":"","hostname":"","pid":0,"started_us":0,"self_check_fault":"none",)"
+        R"("self_check_error":"",)"
         R"("config":{"path":"","generation":0,"loaded_us":0,"last_attempt_us":0,"last_ok":true,"last_error":"",)"
         R"("changed_us":0,"changed_error":""},)"
-        R"("worker":{"state":"off","since_us":0,"pid":0,"restarts":0,"configured":0,"running":0,"memory":0},)"
+        R"("checker":{"state":"off","since_us":0,"pid":0,"restarts":0,"configured":0,"running":0,"memory":0},)"
         R"("ipvs":{"available":false,"module":"","version":"","last_error":"","last_applied_us":0,)"
-        R"("counted_us":0,"services":0,"servers":0,"check_ways":0,"refused":0,"repairs":0,"sync":"",)"
-        R"("limit":{"connections":0,"most":0,"refused":0,"displaced":0,"delayed":0,"last_refused_us":0}},)"
+        R"("counted_us":0,"services":0,"servers":0,"check_entries":0,"refused":0,"repairs":0,"sync":"",)"
+        R"("limit":{"connections":0,"max":0,"refused":0,"displaced":0,"delayed":0,"last_refused_us":0}},)"
         R"("vrrp":{"realtime":false,"memory_locked":false,"wakeups":0,)"
         R"("late_wakeups":0,"worst_lateness_us":0,"events_lost":0,"ignored":{}},)"
         R"("totals":{"services":0,"services_up":0,"servers":0,"servers_up":0,"overrides":0,"proxied_connections":0,)"
-        R"("active_connections":0,"connection_rate":0,"in_byte_rate":0,"out_byte_rate":0},"concerns":[],)"
+        R"("active_connections":0,"connection_rate":0,"in_byte_rate":0,"out_byte_rate":0},"alerts":[],)"
         R"("absent_overrides":[],"notes":[]},)"
-        R"("cluster":{"name":"","channel":false,"authenticated":false,"warnings":[],"peers":[],"ignored":{},)"
-        R"("membership":"","membership_reason":"","announces":"","replicates":false,"members":[],"history":[]},)"
+        R"("cluster":{"name":"","channel":false,"authenticated":false,"directors":[],"ignored":{},)"
+        R"("membership":"","membership_reason":"","announces":"","replicates":false,"history":[]},)"
         R"("routers":[{"name":"web","interface":"eth0","vrid":51,"instances":[{"family":"ipv4",)"
-        R"("state":"initialize","reason":"","explanation":"","since_us":0,"priority":0,"effective_priority":0,)"
+        R"("state":"initialize","fault":"none","reason":"","explanation":"","since_us":0,"priority":0,"effective_priority":0,)"
         R"("advert_interval_us":0,"master_interval_us":0,"master":null,"addresses":[],"transitions":0,)"
-        R"("adverts_sent":0,"adverts_received":0,"held":false,"yields":false,"trackers":[],"peers":[],)"
-        R"("late_adverts":0,"worst_lateness_us":0,"stalls":0,"contests":0,"ignored":{}}]}],"certificates":[],"services":[]})");
+        R"("adverts_sent":0,"adverts_received":0,"held":false,"preempt_suspended":false,"trackers":[],"peers":[],)"
+        R"("late_adverts":0,"worst_lateness_us":0,"stalls":0,"master_conflicts":0,"ignored":{}}]}],"certificates":[],"services":[]})");
 }
 
 TEST(StateJson, EveryEnumValueRoundTrips) {
@@ -53,8 +62,8 @@ TEST(StateJson, EveryEnumValueRoundTrips) {
         snapshot.services[0].state = static_cast<ServiceState>(i % 4);
         snapshot.services[0].servers[0].checks[0].state = static_cast<CheckState>(i % 3);
         snapshot.routers[0].instances[0].state = static_cast<RouterState>(i % 5);
-        snapshot.daemon.worker.state = static_cast<WorkerState>(i % 4);
-        snapshot.cluster.peers[0].state = static_cast<PeerState>(i % 3);
+        snapshot.daemon.checker.state = static_cast<CheckerState>(i % 4);
+        snapshot.cluster.directors[0].state = static_cast<PeerState>(i % 3);
         const auto back = parse_json(to_json(snapshot));
         ASSERT_TRUE(back) << i << to_string(back.error());
         EXPECT_EQ(*back, snapshot) << i;
@@ -106,7 +115,7 @@ TEST(StateJson, WrongInputIsAnErrorWithItsPlace) {
     EXPECT_EQ(error_of(R"({"daemon":{"pid":1.5}})"), "state: pid has the wrong type or range");
     EXPECT_EQ(error_of(R"({"routers":[{"instances":[{"state":"king"}]}]})"),
               "state: state has the wrong type or range");
-    EXPECT_EQ(error_of(R"({"services":[{"address":"nowhere"}]})"), "state: address has the wrong type or range");
+    EXPECT_EQ(error_of(R"({"services":[{"addresses":["nowhere"]}]})"), "state: addresses has the wrong type or range");
     EXPECT_EQ(error_of(R"({"taken_us":9223372036854775807})"), "state: taken_us has the wrong type or range");
 }
 

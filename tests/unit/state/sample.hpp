@@ -51,7 +51,7 @@ inline Server sample_server(std::string_view address) {
 inline Service sample_service(std::string name) {
     Service service;
     service.name = std::move(name);
-    service.address = parse_endpoint("192.0.2.10:80");
+    service.addresses = {parse_endpoint("192.0.2.10:80").value()};
     service.protocol = "tcp";
     service.scheduler = "wlc";
     service.forward = "dr";
@@ -90,13 +90,13 @@ inline RouterInstance sample_instance(Family family) {
     instance.adverts_sent = 1000;
     instance.adverts_received = 2000;
     instance.held = true;
-    instance.yields = true;
+    instance.preempt_suspended = true;
     instance.trackers = {{"uplink", "down", -20}, {"proxy", "up", 0}};
     instance.peers = {{IpAddress::parse("192.0.2.2").value(), 100, at(2)}};
     instance.late_adverts = 4;
     instance.worst_lateness = std::chrono::microseconds(5500);
     instance.stalls = 1;
-    instance.contests = 2;
+    instance.master_conflicts = 2;
     instance.ignored = {{"checksum", 1}, {"ttl", 2}};
     return instance;
 }
@@ -108,7 +108,7 @@ inline Daemon sample_daemon() {
     daemon.pid = 42;
     daemon.started = at(0);
     daemon.config = {"/etc/lvsd/lvsd.toml", 2, at(1), at(2), false, "3:1: unknown key \"prioritty\"", {}, {}};
-    daemon.worker = {WorkerState::running, at(1), 43, 1};
+    daemon.checker = {CheckerState::running, at(1), 43, 1};
     daemon.ipvs = {true,
                    "stock",
                    "1.2.1",
@@ -130,26 +130,25 @@ inline Cluster sample_cluster() {
     Cluster cluster;
     cluster.channel = true;
     cluster.authenticated = true;
-    cluster.warnings = {"lb-b has another configuration (12 minutes newer): weight of www differs"};
     Peer peer;
     peer.name = "lb-b";
     peer.state = PeerState::stopped;
     peer.since = at(40);
-    peer.heard = at(41);
+    peer.last_seen = at(41);
     peer.summary = "lvsd on lb-b was stopped";
     peer.version = "0.1.0";
     peer.routers = 2;
     peer.masters = 1;
     peer.ready = true;
-    peer.obstacle = "web waits for its link";
+    peer.not_ready_reason = "web waits for its link";
     peer.servers_up = 1;
     peer.servers_total = 2;
     peer.same_config = false;
     peer.config_newer = std::chrono::minutes(-12);
     peer.difference = "weight of www differs";
     peer.contested = {"web"};
-    peer.ways = {{IpAddress::parse("192.0.2.2").value(), "eth0", at(41), true}};
-    cluster.peers = {peer};
+    peer.paths = {{IpAddress::parse("192.0.2.2").value(), "eth0", at(41), true}};
+    cluster.directors = {peer};
     cluster.ignored = {{"replay", 7}};
     return cluster;
 }
@@ -162,7 +161,7 @@ inline Snapshot sample() {
     snapshot.routers = {{"web", "eth0", 51, {sample_instance(Family::ipv4), sample_instance(Family::ipv6)}}};
     snapshot.services = {sample_service("http")};
     auto mark = sample_service("mark");
-    mark.address.reset();
+    mark.addresses.clear();
     mark.fwmark = 7;
     mark.family = Family::ipv6;
     mark.protocol.clear();

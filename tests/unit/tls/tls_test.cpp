@@ -55,10 +55,11 @@ struct Side {
             out.push_back(each.pem);
         return out;
     }
-    [[nodiscard]] state::Troubles troubles() const {
-        state::Troubles out;
-        tls.add_troubles(out);
-        return out;
+    [[nodiscard]] std::string problem(state::Cause cause) const {
+        state::Problems all;
+        tls.add_problems(all);
+        const auto found = std::ranges::find(all, cause, &state::Problem::cause);
+        return found == all.end() ? "" : found->detail;
     }
 };
 
@@ -142,8 +143,8 @@ TEST_F(Pair, ABadFileDisplacesNoGoodOneAndIsAnAlert) {
         settle();
         EXPECT_THAT(a_.texts(), ElementsAre("good"));
         EXPECT_THAT(b_.texts(), ElementsAre("good"));
-        EXPECT_EQ(a_.troubles().certificate, "");
-        EXPECT_THAT(b_.troubles().certificate, HasSubstr("lvsd uses the one from"));
+        EXPECT_EQ(a_.problem(state::Cause::certificate), "");
+        EXPECT_THAT(b_.problem(state::Cause::certificate), HasSubstr("lvsd uses the one from"));
     }
 }
 
@@ -154,18 +155,18 @@ TEST_F(Pair, AnOverwrittenFileServesUntilItsDirectorForcesAValidOne) {
         a_.disk = {{"/tls/a.pem", file("good")}};
         a_.tls.on_reload(now_, MissingFiles::remove_also_overwritten);
         settle();
-        EXPECT_EQ(a_.troubles().certificate, "");
+        EXPECT_EQ(a_.problem(state::Cause::certificate), "");
         a_.disk = {{"/tls/a.pem", bad}};
         settle();
         b_.tls.on_reload(now_, MissingFiles::remove_also_overwritten);
         restart(a_);
         EXPECT_EQ(a_.texts().at(0) + b_.texts().at(0), "goodgood");
         const bool is_valid = bad.info.begins == kWall;
-        EXPECT_EQ(a_.troubles().certificate.contains("`lvsctl apply --force` on a"), is_valid);
+        EXPECT_EQ(a_.problem(state::Cause::certificate).contains("`lvsctl apply --force` on a"), is_valid);
         a_.tls.on_reload(now_, MissingFiles::remove_also_overwritten);
         settle();
         EXPECT_THAT(b_.texts(), ElementsAre(is_valid ? bad.text : "good"));
-        EXPECT_EQ(a_.troubles().certificate.empty(), is_valid);
+        EXPECT_EQ(a_.problem(state::Cause::certificate).empty(), is_valid);
     }
 }
 
@@ -220,15 +221,16 @@ TEST_F(Pair, ARebuiltDirectorErasesNothingUntilItHasASuccessor) {
         settle(3h);
         EXPECT_EQ(a_.texts().at(0) + b_.texts().at(0), "goodgood");
         const bool has_file = disk.contains("/tls/a.pem");
-        EXPECT_THAT(a_.troubles().certificate,
+        EXPECT_THAT(a_.problem(state::Cause::certificate),
                     HasSubstr(has_file ? "uses the former certificate" : "the file is gone"));
-        EXPECT_THAT(b_.troubles().certificate, HasSubstr(has_file ? "the file on a has an older" : "the file is gone"));
+        EXPECT_THAT(b_.problem(state::Cause::certificate),
+                    HasSubstr(has_file ? "the file on a has an older" : "the file is gone"));
     }
     a_.disk = {{"/tls/a.pem", file("renewed")}};
     settle();
     for (const auto& item : b_.set.all<SharedFile>())
         EXPECT_NE(item.blob->text, "good");
-    EXPECT_EQ(b_.troubles().certificate, "");
+    EXPECT_EQ(b_.problem(state::Cause::certificate), "");
 }
 
 TEST_F(Pair, AStartWithAnEmptyConfigurationErasesNothing) {
@@ -269,13 +271,13 @@ TEST_F(Pair, ARemovedFileGoesUnlessAHostNeedsIt) {
     a_.disk = {{"/tls/1.pem", file("1")}, {"/tls/2.pem", file("2")}, {"/tls/3.pem", file("3", "b.example.org")}};
     settle();
     EXPECT_THAT(b_.texts(), ElementsAre("1", "2", "3"));
-    EXPECT_EQ(b_.troubles().certificate, "");
-    EXPECT_EQ(b_.tls.files().obstacle(b_.config), "");
+    EXPECT_EQ(b_.problem(state::Cause::certificate), "");
+    EXPECT_EQ(b_.tls.files().error(b_.config), "");
     a_.disk.erase("/tls/1.pem");
     a_.disk.erase("/tls/3.pem");
     restart(a_);
     EXPECT_THAT(b_.texts(), ElementsAre("2", "3"));
-    EXPECT_THAT(a_.troubles().certificate, HasSubstr("the file is gone, and b.example.org has no other"));
+    EXPECT_THAT(a_.problem(state::Cause::certificate), HasSubstr("the file is gone, and b.example.org has no other"));
     EXPECT_THAT(a_.tls.files().names_without(a_.tls.preview(a_.set, {a_.config, a_.disk})),
                 ElementsAre("b.example.org"));
     a_.tls.on_reload(now_);
@@ -291,8 +293,8 @@ TEST_F(Pair, ARemovedFileIsAFaultOnlyIfNoDirectorHasIt) {
         side->disk.at("/tls/a.pem").is_missing = true;
         settle();
         EXPECT_THAT(a_.texts(), ElementsAre("1"));
-        EXPECT_EQ(a_.troubles().certificate.empty(), side == &a_);
-        EXPECT_EQ(b_.troubles().certificate.empty(), side == &a_);
+        EXPECT_EQ(a_.problem(state::Cause::certificate).empty(), side == &a_);
+        EXPECT_EQ(b_.problem(state::Cause::certificate).empty(), side == &a_);
     }
 }
 
@@ -339,7 +341,7 @@ TEST_F(Pair, FailedOrdersWaitLongerAlsoAfterARestartAndTakeTurns) {
     for (const Duration pause : {1min, 4min, 16min, 64min}) {
         report(*side, acme::Failed{"refused"});
         restart(a_);
-        EXPECT_EQ(b_.troubles().acme, "a.example.org: refused");
+        EXPECT_EQ(b_.problem(state::Cause::acme), "a.example.org: refused");
         const auto waited = until_order(10s);
         EXPECT_TRUE(waited > pause - 2s && waited < pause + 2min) << waited / 1s;
         side = side == &a_ ? &b_ : &a_;
@@ -369,7 +371,7 @@ TEST_F(Pair, ACertificateIsRenewedAfterTwoThirdsWithTheSameAccount) {
     EXPECT_EQ(b_.tls.job()->order.account_key, "key");
     report(b_, acme::Issued{"other", {{"evil.example.org"}, "CA", wall(), wall() + 90 * kOneDay}});
     EXPECT_THAT(b_.tls.shown().at(0).error, HasSubstr("another host"));
-    EXPECT_EQ(b_.troubles().acme, "");  // there is time for more attempts
+    EXPECT_EQ(b_.problem(state::Cause::acme), "");  // there is time for more attempts
 }
 
 }  // namespace

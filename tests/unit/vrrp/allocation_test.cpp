@@ -50,9 +50,9 @@ TEST(Allocation, NoneInAnElectionNorInPeace) {
         const Advert advert{.priority = static_cast<std::uint8_t>(i % 200 + 1), .addresses = list};
         const IpHeader ip_header{.source = other, .destination = group_address(Family::ipv4)};
         const auto size = encode(advert, ip_header, buffer);
-        const auto heard = parse(ip_header, std::span(buffer).first(size));
+        const auto received = parse(ip_header, std::span(buffer).first(size));
         effects.clear();
-        machine.handle(now, Received{*heard, other}, effects);
+        machine.handle(now, Received{*received, other}, effects);
         (void)encode_garp({}, own);
     }
     EXPECT_EQ(allocations, before);

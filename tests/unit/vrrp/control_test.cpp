@@ -111,24 +111,24 @@ TEST(FallenMaster, IsKeptForThePreemptDelay) {
     EXPECT_GT(bench.left(), 3s);
 }
 
-TEST(FallenMaster, WithAHandicapIsReplacedWithoutPreemptionAndWithoutDelay) {
+TEST(FallenMaster, WithAPenaltyIsReplacedWithoutPreemptionAndWithoutDelay) {
     Config patient, delayed;
     patient.preempt = false;
     delayed.preempt_delay = 10s;
     for (const auto& config : {patient, delayed}) {
         auto bench = backup_of(150, config);
-        bench.receive(kHandicapped + 1, bench.higher);
+        bench.receive(kMaxPenalizedPriority + 1, bench.higher);
         EXPECT_GT(bench.left(), 3s);
-        bench.receive(kHandicapped, bench.higher);
-        bench.receive(kHandicapped, bench.higher);
+        bench.receive(kMaxPenalizedPriority, bench.higher);
+        bench.receive(kMaxPenalizedPriority, bench.higher);
         EXPECT_LT(bench.left(), 1s);
     }
 }
 
-TEST(FallenMaster, WithAHandicapIsKeptByAHeldBackupAndByOneWithAHandicap) {
+TEST(FallenMaster, WithAPenaltyIsKeptByAHeldBackupAndByOneWithAPenalty) {
     Config config;
     config.preempt = false;
-    config.expects_handicaps = true;
+    config.expects_penalties = true;
     for (const auto& input : {Input(Hold{}), Input(Adjust{-92})}) {
         auto bench = backup_of(150, config);
         bench.give(input);
@@ -137,11 +137,11 @@ TEST(FallenMaster, WithAHandicapIsKeptByAHeldBackupAndByOneWithAHandicap) {
     }
 }
 
-TEST(LowMaster, IsReplacedWithoutPreemptionOnlyWhereHandicapsAreExpected) {
+TEST(LowMaster, IsReplacedWithoutPreemptionOnlyWherePenaltysAreExpected) {
     for (const bool expects : {false, true}) {
         Config config;
         config.preempt = false;
-        config.expects_handicaps = expects;
+        config.expects_penalties = expects;
         Bench bench(config);
         bench.start();
         for (int i = 0; i < 5; ++i) {
@@ -154,7 +154,7 @@ TEST(LowMaster, IsReplacedWithoutPreemptionOnlyWhereHandicapsAreExpected) {
 
 TEST(LowMaster, IsKeptAfterAFailoverUnlessItFallsLater) {
     Config config;
-    config.expects_handicaps = true;
+    config.expects_penalties = true;
     Bench bench(config);
     bench.make_master();
     bench.give(Failover{});
@@ -249,10 +249,10 @@ TEST(Failover, HandsOverAndLeavesTheNextMasterAlone) {
         bench.receive(100, bench.lower);
     }
     EXPECT_EQ(bench.state(), State::backup);
-    EXPECT_TRUE(bench.machine.yields());
+    EXPECT_TRUE(bench.machine.preempt_suspended());
     bench.pass(bench.left());
     EXPECT_EQ(bench.state(), State::master) << "the other one is dead";
-    EXPECT_FALSE(bench.machine.yields());
+    EXPECT_FALSE(bench.machine.preempt_suspended());
 }
 
 TEST(Failover, IsOverAfterARelease) {
@@ -270,7 +270,7 @@ TEST(Failover, IsOverAfterARelease) {
 TEST(Failover, MeansNothingToABackupOrAnOwner) {
     auto bench = backup_of(150);
     EXPECT_TRUE(bench.give(Failover{}).empty());
-    EXPECT_FALSE(bench.machine.yields());
+    EXPECT_FALSE(bench.machine.preempt_suspended());
     Bench owner(Bench::with_priority(255));
     owner.start();
     EXPECT_TRUE(owner.give(Failover{}).empty());

@@ -48,9 +48,9 @@ struct FakeHost : Host {
         frames.emplace_back(frame.begin(), frame.end());
         return 0;
     }
-    [[nodiscard]] std::size_t troubles(Trouble what) const {
+    [[nodiscard]] std::size_t problems(Problem what) const {
         return static_cast<std::size_t>(
-            std::ranges::count_if(events, [&](const RawEvent& event) { return event.trouble == what; }));
+            std::ranges::count_if(events, [&](const RawEvent& event) { return event.problem == what; }));
     }
 
     Link main{.index = 2,
@@ -198,7 +198,7 @@ TEST_F(InstanceTest, ABackupRemovesAnAddressOfTheMasterUnlessOthersDependOnIt) {
     instance->update(now, &host.main);
     instance->receive(now, advert, ip_header);
     EXPECT_EQ(removals(), 1);
-    EXPECT_EQ(host.troubles(Trouble::stray_left), 1U);
+    EXPECT_EQ(host.problems(Problem::stray_left), 1U);
 }
 
 TEST_F(InstanceTest, AnInterfaceThatIsMissingKeepsOnlyItsOwnAddressesAway) {
@@ -241,7 +241,7 @@ TEST_F(InstanceTest, WhatCouldNotBeAddedIsTriedAgainLessAndLessOften) {
     }
     EXPECT_GE(host.jobs.size(), 6U);
     EXPECT_LE(host.jobs.size(), 9U);
-    EXPECT_EQ(host.troubles(Trouble::virtual_mac), 1U) << "told once";
+    EXPECT_EQ(host.problems(Problem::virtual_mac), 1U) << "told once";
     for (const auto posted = host.jobs.size(); host.jobs.size() == posted;)
         go_on();
     added();
@@ -269,7 +269,7 @@ TEST_F(InstanceTest, ARouterWithoutItsAddressesOnlyProbesUntilTheKernelTakesThem
         ASSERT_EQ(host.jobs.back(), AddressJob::Kind::probe);
     }
     EXPECT_EQ(host.frames.size(), adverts);
-    EXPECT_EQ(host.troubles(Trouble::address_add), 1U);
+    EXPECT_EQ(host.problems(Problem::address_add), 1U);
     answer(0);
     EXPECT_TRUE(instance->running());
     EXPECT_TRUE(instance->status().failures.empty());
@@ -279,7 +279,7 @@ TEST_F(InstanceTest, AFailedRemovalIsShownAndTriedAgain) {
     become_master(router({"10.0.0.1/24"}));
     instance->stop(now, Reason::fault);
     instance->addresses().on_result(now,
-                                    {.kind = AddressJob::Kind::remove, .removal = {Trouble::address_remove, ENOMEM}});
+                                    {.kind = AddressJob::Kind::remove, .removal = {Problem::address_remove, ENOMEM}});
     EXPECT_EQ(instance->status().failures.size(), 1U);
     host.jobs.clear();
     go_on();
@@ -294,7 +294,7 @@ TEST_F(InstanceTest, ASocketThatCouldNotBeHadIsTriedAgain) {
     for (int i = 0; i < 5; ++i)
         instance->update(now, &host.main);
     EXPECT_FALSE(instance->running());
-    EXPECT_EQ(host.troubles(Trouble::socket), 1U) << "told once";
+    EXPECT_EQ(host.problems(Problem::socket), 1U) << "told once";
     go_on();
     host.join_error = 0;
     go_on();
@@ -340,7 +340,7 @@ TEST_F(InstanceTest, OneOfSeveralPeersThatCannotBeReachedIsToldOnce) {
     become_master(spec);
     for (int adverts = 0; adverts < 10; ++adverts)
         go_on();
-    EXPECT_EQ(host.troubles(Trouble::send), 1U);
+    EXPECT_EQ(host.problems(Problem::send), 1U);
 }
 
 TEST_F(InstanceTest, AReloadReplacesARouteToTheSameDestinationAtOnce) {

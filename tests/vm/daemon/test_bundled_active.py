@@ -55,7 +55,7 @@ def test_tables_are_equal_and_connections_move(make_cluster):
         lvsctl(d2, "weight", "web/10.77.0.11:80", "5")
         wait_for(lambda: "d2 has other Maglev tables" in d1.screen(), 20, "d1 warns")
         lvsctl(d2, "weight", "web/10.77.0.11:80", "reset")
-        wait_for(lambda: d1.status()["cluster"]["warnings"] == [], 20, "the warning ends")
+        wait_for(lambda: not {"cluster", "two-masters"} & {alert["kind"] for alert in d1.status()["daemon"]["alerts"]}, 20, "the warning ends")
 
         leave = d2.node.start("leave", ["lvsctl", "--socket", d2.socket, "leave"])
         wait_for(lambda: re.search("traffic still arrives after [3-9]s", leave.output()), 30, "d2 waits for the traffic")

@@ -56,7 +56,7 @@ def test_only_allowed_clients_reach_the_servers(make_cluster, forward):
         session.sendall(REQUEST)
         assert session.recv(100), "a reload cuts no connection"
     if is_ours():
-        assert {each["fast_path"]["obstacle"] for each in director.status()["services"]} == {""}
+        assert {each["fast_path"]["blocker"] for each in director.status()["services"]} == {""}
     node.run(["nft", "flush", "ruleset"])
     wait_for(has_table, 60, "lvsd repairs the table")
     assert not is_served(bad, *ways[0])

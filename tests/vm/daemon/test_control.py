@@ -315,7 +315,7 @@ def test_the_warden_names_the_services_that_the_file_lacks(lvsd, tiny_disk, trou
     lvsd.write(checked + service(4, [1]), lease)
     lvsd.process.send_signal(signal.SIGHUP)
     wait_for(lambda: "192.0.2.4:80" in table(), 20, "the new service is in the table")
-    wait_for(lambda: "10.9.3.1:80" in str(lvsd.status()["concerns"]), 20, "the check has failed, so the start is over")
+    wait_for(lambda: "10.9.3.1:80" in str(lvsd.status()["alerts"]), 20, "the check has failed, so the start is over")
     lvsd.stop(signal.SIGUSR2)
     if trouble == "damaged":
         os.truncate(tiny_disk / "handoff", 100)

@@ -123,7 +123,7 @@ def page(node, timeout: float) -> str:
 
 
 def alerts(director) -> set[str]:
-    return {each["kind"] for each in director.status()["daemon"]["concerns"]} - {"alone", "sync-exposed"}
+    return {each["kind"] for each in director.status()["daemon"]["alerts"]} - {"alone", "sync-exposed"}
 
 
 def master(node, config: str) -> Director:
@@ -224,7 +224,7 @@ def test_nginx_and_its_checks_get_the_proxy_header(make_cluster, version, in_ker
     director.wait_servers("web", {"10.0.0.11:80": "up"})
     assert cluster["c1"].run(["curl", "-sm", "20", f"http://{VIP}/"]).stdout == "192.0.2.200"
     assert ("lvsd-proxy serves it" in director.screen()) != (is_ours() and in_kernel)
-    assert not alerts(director), json.dumps(director.status()["daemon"]["concerns"])
+    assert not alerts(director), json.dumps(director.status()["daemon"]["alerts"])
 
 
 @pytest.mark.long
@@ -267,7 +267,7 @@ def test_a_director_waits_for_a_slow_nft_and_recovers_without_one(make_cluster, 
             gate.unlink()
         gate.touch()
         director.accept(config.replace(":7", ":8").replace(":80", ":81"))
-        wait_for(lambda: "unable" in alerts(director), 20, "nft fails")
+        wait_for(lambda: "self-check" in alerts(director), 20, "nft fails")
         director.accept(config.replace("fullnat", "nat"))
         wait_for(lambda: not alerts(director), 20, "nothing needs nft")
     finally:

@@ -181,7 +181,7 @@ def test_a_module_taken_away_and_brought_back_under_its_feet(keeper):
     try:
         SWITCH.write_text("/bin/false\n")
         wait_for(unload)
-        said = one.hear("troubled")[-1]
+        said = one.hear("failed")[-1]
         assert "the kernel has no IPVS: run `modprobe ip_vs`" in said
     finally:
         SWITCH.write_text(loader)

@@ -178,7 +178,7 @@ def test_a_router_follows_the_quorum_of_a_service(cluster):
     wait_for(lambda: director.status()["services"][0]["state"] == "degraded", 20, "one server is down")
     assert director.routers() == {("web", "ipv4"): "master"}
     stop_web(cluster["s2"])
-    director.wait_routers("waiting")
+    director.wait_routers("fault")
     assert director.status()["services"][0]["state"] == "degraded", "one server still serves"
     assert VIP not in d1.addresses()
     start_web(cluster["s2"])
@@ -194,12 +194,12 @@ def test_a_lost_worker_changes_nothing(cluster):
     known = up(cluster, "s1")
     known[f"{VIP}:{PORT}"][address(cluster, "s2")] = 0
     wait_table(d1, known)
-    worker = director.status()["daemon"]["worker"]
+    worker = director.status()["daemon"]["checker"]
     os.kill(worker["pid"], signal.SIGKILL)
 
     def replaced():
         assert table(d1) == known, "the table changed while the worker was away"
-        now = director.status()["daemon"]["worker"]
+        now = director.status()["daemon"]["checker"]
         return now["state"] == "running" and now["pid"] not in (0, worker["pid"])
 
     wait_for(replaced, 20, "another worker runs")
@@ -210,7 +210,7 @@ def test_a_lost_worker_changes_nothing(cluster):
 def test_the_worker_has_no_rights(cluster):
     director = Director(cluster["d1"], config(cluster)).start()
     director.wait_servers("web", {address(cluster, "s1"): "up", address(cluster, "s2"): "up"})
-    pid = director.status()["daemon"]["worker"]["pid"]
+    pid = director.status()["daemon"]["checker"]["pid"]
     with open(f"/proc/{pid}/status") as file:
         status = dict(line.split(":\t", 1) for line in file.read().splitlines() if ":\t" in line)
     assert {int(word) for word in status["Uid"].split()} != {0} and "0" not in status["Uid"].split()
@@ -296,14 +296,14 @@ def test_vandals_are_undone(cluster):
     assert "ipvs-drift" in director.log()
 
     def drift():
-        return [each for each in director.status()["daemon"]["concerns"] if each["kind"] == "drift"]
+        return [each for each in director.status()["daemon"]["alerts"] if each["kind"] == "drift"]
 
-    concern, = wait_for(drift, 10, "repeated drift is a concern")
-    assert "kube-proxy" not in str(concern)
+    alert, = wait_for(drift, 10, "repeated drift is an alert")
+    assert "kube-proxy" not in str(alert)
     d1.run(["modprobe", "dummy", "numdummies=0"])
     d1.run(["ip", "link", "add", "kube-ipvs0", "type", "dummy"])
     d1.run(["ipvsadm", "-D", "-t", f"{VIP}:{PORT}"])
-    wait_for(lambda: "kube-proxy" in drift()[0]["what"], 30, "kube-proxy is named")
+    wait_for(lambda: "kube-proxy" in drift()[0]["summary"], 30, "kube-proxy is named")
     flag = f"--ipvs-exclude-cidrs={VIP}/32"
     assert flag in director.screen()
     assert flag in d1.run(["lvsctl", "--socket", director.socket, "doctor"], check=False).stdout

@@ -93,7 +93,7 @@ def test_it_runs_and_tells_how_it_is(service):
     assert VIP in run("ip", "-o", "addr", "show", "dummy88").stdout
     assert f"{VIP}:80" in run("ipvsadm", "-Sn").stdout
     assert "master" in run("lvsctl", "status").stdout
-    worker = describe()["daemon"]["worker"]["pid"]
+    worker = describe()["daemon"]["checker"]["pid"]
     assert run("ps", "-o", "user=", "-p", worker).stdout.strip() == "lvsd-check"
 
 

@@ -87,7 +87,7 @@ def test_a_replicated_database_as_behind_haproxy(make_site, method):
     director.wait_routers("master", 60)
     idle = site.wait_for_clients(5000, "s1")
     assert [(each["state"], each["servers_up"]) for each in director.status()["services"]] == [("up", 2), ("up", 3)]
-    assert not [each for each in director.status()["daemon"]["concerns"] if each["kind"].startswith("serv")]
+    assert not [each for each in director.status()["daemon"]["alerts"] if each["kind"].startswith("serv")]
 
     s1.passes.remove("/primary")
     s2.passes.add("/primary")

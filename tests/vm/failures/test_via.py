@@ -150,7 +150,7 @@ def test_ways_are_told_apart_from_services_and_repaired(make_cluster):
     d1 = cluster["d1"]
     director = start(cluster, "dr")
     ipvs = director.status()["daemon"]["ipvs"]
-    assert (ipvs["services"], ipvs["servers"], ipvs["check_ways"]) == (2, 4, 2)
+    assert (ipvs["services"], ipvs["servers"], ipvs["check_entries"]) == (2, 4, 2)
     held = d1.run(["ipvsadm", "-Sn"]).stdout
     assert "-f 16777216 -s rr" in held and "-f 16777217 -s rr" in held
     d1.run(["ipvsadm", "-D", "-f", "16777216"])

@@ -146,7 +146,7 @@ def test_a_stop_ends_the_lease(cluster):
     first, second = pair(cluster)
     assert first.stop() == 0
     second.wait_routers("master", 2)
-    assert instance(second)["contests"] == 0
+    assert instance(second)["master_conflicts"] == 0
 
 
 # ---- the commands, without lvsd

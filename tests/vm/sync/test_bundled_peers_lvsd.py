@@ -21,7 +21,7 @@ from peers import Peers  # noqa: E402  (the path comes first)
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 
 plain = load(Path(__file__).with_name("test_sync_lvsd.py"))
-config, concerns = plain.config, plain.concerns
+config, alerts = plain.config, plain.alerts
 
 
 def test_connections_survive_a_failover_after_a_new_key_and_a_drain_holds(make_cluster):
@@ -74,7 +74,7 @@ def test_unicast_with_the_key_of_the_cluster(make_cluster, tmp_path):
         second.wait_routers("backup")
         wait_for(lambda: f"by unicast to {cluster['d2'].address()}, authenticated" in first.log(), 20, "lvsd says how")
         wait_for(peers.is_whole, 20, "the directors have met")
-        assert "has_key" in peers.get() and "multicast" not in peers.get() and "sync-exposed" not in concerns(first)
+        assert "has_key" in peers.get() and "multicast" not in peers.get() and "sync-exposed" not in alerts(first)
 
         # A new session would tell the open connection again.
         with connect():
@@ -88,8 +88,8 @@ def test_unicast_with_the_key_of_the_cluster(make_cluster, tmp_path):
         cluster["d2"].run(["sh", "-ec", "ip link add name old link eth0 type macvlan; ip link set old addrgenmode none up"])
         second.accept(config(cluster, 100, more + '[sync]\ninterface = "old"\n'))
         wait_for(lambda: "by multicast without authentication" in first.log(), 20, "the first says that it falls back")
-        wait_for(lambda: concerns(first).get("sync-exposed") == "eth0: another director needs multicast", 20, "and so does its status")
+        wait_for(lambda: alerts(first).get("sync-exposed") == "eth0: another director needs multicast", 20, "and so does its status")
         connect().close()
         second.accept(config(cluster, 100, more))
         wait_for(lambda: "multicast" not in peers.get() and peers.is_whole(), 20, "multicast is off again")
-        wait_for(lambda: "sync-exposed" not in concerns(first), 20, "the alert ends")
+        wait_for(lambda: "sync-exposed" not in alerts(first), 20, "the alert ends")

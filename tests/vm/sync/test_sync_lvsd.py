@@ -101,8 +101,8 @@ def test_sessions_outlive_a_director_and_its_return(cluster):
         one.close()
 
 
-def concerns(director) -> dict[str, str]:
-    return {each["kind"]: each["evidence"] for each in director.status().get("daemon", {}).get("concerns", [])}
+def alerts(director) -> dict[str, str]:
+    return {each["kind"]: each["detail"] for each in director.status().get("daemon", {}).get("alerts", [])}
 
 
 def test_a_missing_interface_starts_no_modprobe(cluster, tmp_path):
@@ -114,7 +114,7 @@ def test_a_missing_interface_starts_no_modprobe(cluster, tmp_path):
     setting.write_text(str(logger))
     try:
         director = Director(cluster["d1"], config(cluster, 150, '[sync]\ninterface = "sy0"\n')).start()
-        wait_for(lambda: "sy0 does not exist" in concerns(director).get("sync", ""), 60, "the status says so")
+        wait_for(lambda: "sy0 does not exist" in alerts(director).get("sync", ""), 60, "the status says so")
         cluster["d1"].in_namespace(lambda: pytest.raises(OSError, socket.if_nametoindex, "our-sy0"))
     finally:
         setting.write_text(usual)
@@ -146,10 +146,10 @@ def test_an_interface_that_is_made_again_and_a_hand_over_that_would_break_sessio
                          for node, priority in ((d1, 150), (d2, 100)))
         first.wait_routers("master")
         wait_for(lambda: "connections: " in first.screen(), 20, "the directors have met")
-        assert "sync-exposed" not in concerns(first), "no client has an address on sy0"
+        assert "sync-exposed" not in alerts(first), "no client has an address on sy0"
 
         d1.run(["ip", "link", "del", "sy0"])
-        wait_for(lambda: "sy0 does not exist" in concerns(first).get("sync", ""), 20, "the status says so")
+        wait_for(lambda: "sy0 does not exist" in alerts(first).get("sync", ""), 20, "the status says so")
         sessions = [connect()]
         refused = hand_over()
         assert refused.returncode == 1 and "so they would break" in refused.stderr, refused
@@ -164,7 +164,7 @@ def test_an_interface_that_is_made_again_and_a_hand_over_that_would_break_sessio
         sessions.append(connect())
         wait_for(lambda: says(sessions[1], b"more") and has_arrived(sessions[1]), 20, "the backup gets a new session")
 
-        wait_for(lambda: not concerns(first).keys() & {"sync", "peer", "no-standby"}, 20, "all is well")
+        wait_for(lambda: not alerts(first).keys() & {"sync", "peer", "no-standby"}, 20, "all is well")
         d2.run(["nft", "table ip t { chain c { type filter hook input priority 0; udp dport 8848 drop; }; }"])
         sessions.append(connect())
         refused = hand_over()
@@ -179,14 +179,14 @@ def test_they_follow_the_configuration_and_end_with_lvsd(cluster):
     node = cluster["d1"]
     director = Director(node, config(cluster, 150)).start()
     wait_for(lambda: daemons(node) == BOTH, 20, "both daemons run")
-    wait_for(lambda: concerns(director).get("sync-exposed", "").startswith("eth0: "), 20, "clients can send records")
+    wait_for(lambda: alerts(director).get("sync-exposed", "").startswith("eth0: "), 20, "clients can send records")
     director.accept(config(cluster, 150, "[sync]\nid = 7\n"))
     wait_for(lambda: daemons(node) == {("master", "eth0", "7"), ("backup", "eth0", "7")}, 20, "they have the other id")
     node.run(["ipvsadm", "--stop-daemon", "master"])
     wait_for(lambda: len(daemons(node)) == 2, 20, "one that somebody stopped runs again")
     director.accept(config(cluster, 150, "[sync]\nconnections = false\n"))
     wait_for(lambda: not daemons(node), 20, "none runs")
-    wait_for(lambda: "sync-exposed" not in concerns(director), 20, "nobody can send records")
+    wait_for(lambda: "sync-exposed" not in alerts(director), 20, "nobody can send records")
     director.accept(config(cluster, 150))
     wait_for(lambda: daemons(node) == BOTH, 20, "both run again")
     wait_for(lambda: director.status()["daemon"]["ipvs"]["sync"] == "eth0", 20, "lvsd has seen them")

@@ -62,7 +62,7 @@
       register: lvsd_after
       changed_when: false
       until: >-
-        lvsd_after.rc == 0 and not (lvsd_after.stdout | from_json).daemon.unable and
+        lvsd_after.rc == 0 and not (lvsd_after.stdout | from_json).daemon.self_check_error and
         (lvsd_after.stdout | from_json).routers | map(attribute='instances') | flatten
         | map(attribute='state') | difference(['master', 'backup']) | length == 0
       retries: "{{ lvsd_ready_timeout }}"

@@ -21,7 +21,7 @@
       loop:
         - holds: "{{ lvsd_server in servers | map(attribute='address') }}"
           otherwise: "{{ lvsd_service }} has no server {{ lvsd_server }}."
-        - holds: "{{ state.cluster.members | length >= lvsd_directors | length - 1 }}"
+        - holds: "{{ state.cluster.directors | map(attribute='member') | select | list | length >= lvsd_directors | length - 1 }}"
           otherwise: The directors share no cluster key, so the drain would hold on only one.
         - holds: "{{ servers | rejectattr('address', '==', lvsd_server) | selectattr('state', 'in', ['up', 'standby']) | list | length > 0 }}"
           otherwise: "{{ lvsd_service }} has no other server that is up."

@@ -68,7 +68,7 @@
       changed_when: false
       until: >-
         lvsd_link.rc == 0 and
-        (lvsd_link.stdout | from_json).cluster.members | selectattr('connected') | list | length >= lvsd_order | length - 1
+        (lvsd_link.stdout | from_json).cluster.directors | map(attribute='member') | select | list | selectattr('connected') | list | length >= lvsd_order | length - 1
       retries: "{{ lvsd_ready_timeout }}"
       delay: 1
       when: not ansible_check_mode and not lvsd_force | bool

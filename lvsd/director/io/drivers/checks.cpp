@@ -123,7 +123,7 @@ void Checks::on_worker(bool up, const std::string& reason) {
     callbacks_.on_change();
 }
 
-const state::WorkerStatus& Checks::measure() {
+const state::Checker& Checks::measure() {
     return status_.measure(workers_.workers(), workers_.ready(), workers_.pids());
 }
 

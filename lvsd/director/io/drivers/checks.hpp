@@ -37,7 +37,7 @@ public:
     void stop();
 
     [[nodiscard]] bool lacks_workers() const { return status_.is_started() && workers_.ready() == 0; }
-    [[nodiscard]] const state::WorkerStatus& measure();
+    [[nodiscard]] const state::Checker& measure();
     [[nodiscard]] checkers::WorkerClient& workers() { return workers_; }
 
 private:

@@ -22,7 +22,7 @@ namespace lvs::director {
 namespace {
 
 constexpr Duration kReadyFor = std::chrono::seconds(5);  // sysctls and routes can change
-constexpr std::size_t kMostReady = 65'536;
+constexpr std::size_t kMaxReady = 65'536;
 
 bool has_entry(const ipvs::Table& table, const checkers::CheckSpec& spec) {
     const auto entry = table.find(ipvs::FwmarkKey{spec.target.address.family(), spec.fwmark->value()});
@@ -40,7 +40,7 @@ int ViaSockets::refuse(Time now, const checkers::CheckSpec& spec, const ipvs::Ta
     if (!checkers::source_towards(spec.target.address)) return ENETUNREACH;
     const auto lasts = is_nat || !spec.target.address.is_v4() ? std::optional(kReadyFor) : let_answers_in(spec);
     if (!lasts) return checkers::kAnswersAreRefused;
-    if (ready_.size() >= kMostReady) ready_.clear();
+    if (ready_.size() >= kMaxReady) ready_.clear();
     ready_[which] = now + *lasts;
     return 0;
 }

@@ -19,7 +19,7 @@ ConnSync::ConnSync(asio::io_context& loop, ipvs::Kernel& kernel, const Desired& 
       desired_(desired),
       peer_channel_(peer_channel),
       callbacks_(std::move(callbacks)),
-      daemon_reconciler_(kernel, [this](const std::string& trouble) { on_trouble(daemon_trouble_, trouble); }),
+      daemon_reconciler_(kernel, [this](const std::string& failure) { on_failure(daemon_failure_, failure); }),
       bulk_sync_(static_cast<std::uint64_t>(wall_clock_ns())) {
     daemon_reconciler_.restore(desired.handoff->sync_daemons);
     daemon_reconciler_.on_change([this, had_both = false]() mutable {
@@ -29,16 +29,16 @@ ConnSync::ConnSync(asio::io_context& loop, ipvs::Kernel& kernel, const Desired& 
     });
 }
 
-const std::string& ConnSync::trouble() const {
-    return !link_trouble_.empty() ? link_trouble_ : !daemon_trouble_.empty() ? daemon_trouble_ : peer_trouble_;
+const std::string& ConnSync::failure() const {
+    return !link_failure_.empty() ? link_failure_ : !daemon_failure_.empty() ? daemon_failure_ : peer_failure_;
 }
 
-void ConnSync::on_trouble(std::string& of, const std::string& trouble) {
-    const auto before = this->trouble();
-    of = trouble;
-    has_gap_ |= !trouble.empty();
-    if (this->trouble() == before) return;
-    callbacks_.emit(sync_event(this->trouble()));
+void ConnSync::on_failure(std::string& of, const std::string& failure) {
+    const auto before = this->failure();
+    of = failure;
+    has_gap_ |= !failure.empty();
+    if (this->failure() == before) return;
+    callbacks_.emit(sync_event(this->failure()));
     callbacks_.on_change();
 }
 
@@ -77,7 +77,7 @@ void ConnSync::update_link() {
         !ipvs::is_our_module())
         daemon_reconciler_.mark_stale();
     const auto* fault = link_.index == 0 ? "does not exist" : "is down or has no carrier";
-    on_trouble(link_trouble_,
+    on_failure(link_failure_,
                wanted_on_.empty() || link_.has_carrier
                    ? ""
                    : fmt::format("connections are not sent to the other director: {} {}", wanted_on_, fault));
@@ -85,7 +85,7 @@ void ConnSync::update_link() {
 
 // The other director may have missed connections of this one, and this one those of the other.
 void ConnSync::resend_after_gap() {
-    if (!has_gap_ || !bulk_sync_.has_ended() || !peer_reconciler_->is_ready() || !trouble().empty()) return;
+    if (!has_gap_ || !bulk_sync_.has_ended() || !peer_reconciler_->is_ready() || !failure().empty()) return;
     has_gap_ = false;
     bulk_sync_.ask_again();
     if (peer_channel_.has_connections()) send_all([] {});
@@ -104,18 +104,18 @@ void ConnSync::reconcile_peers() {
     const auto find_address = [this](const std::string& name) {
         return preflight::own_address(*desired_.config, name);
     };
-    const auto on_peer_trouble = [this](const std::string& trouble) {
-        if (desired_.is_running()) on_trouble(peer_trouble_, trouble);
+    const auto on_peer_failure = [this](const std::string& failure) {
+        if (desired_.is_running()) on_failure(peer_failure_, failure);
     };
-    const auto on_way = [this](const std::string& way) {
-        callbacks_.emit(events::daemon_event(ev::ipvs_setting, Level::info, "connections are sent " + way));
+    const auto on_transport = [this](const std::string& transport) {
+        callbacks_.emit(events::daemon_event(ev::ipvs_setting, Level::info, "connections are sent " + transport));
     };
     if (!peer_reconciler_)
         peer_reconciler_.emplace(loop_, kernel_,
                                  ipvs::SyncPeerReconciler::Callbacks{.others = others,
                                                                      .find_address = find_address,
-                                                                     .on_trouble = on_peer_trouble,
-                                                                     .on_way = on_way,
+                                                                     .on_failure = on_peer_failure,
+                                                                     .on_transport = on_transport,
                                                                      .on_change = callbacks_.on_change});
     peer_reconciler_->reconcile(interface());
     peer_channel_.set_unicast_address(peer_reconciler_->address(), peer_reconciler_->is_ready());
@@ -181,8 +181,8 @@ void ConnSync::sample() {
         auto shared = shared_table();
         for (auto& [key, service] : shared)  // lvsd cannot send late-bound connections, but our module does
             if (is_unicast) service.settings.flags &= ~ipvs::kLate;
-        const ipvs::Sampling sampling{.most = peers::kMaxSamples,
-                                      .with_udp = !is_unicast || !trouble().empty(),
+        const ipvs::Sampling sampling{.max = peers::kMaxSamples,
+                                      .with_udp = !is_unicast || !failure().empty(),
                                       .among = verification_->last.missing};
         blocking_worker_.run([table = std::move(shared),
                               sampling]() mutable { return ipvs::sample_connections(std::move(table), sampling); },
@@ -226,11 +226,11 @@ void ConnSync::await_answers() {
     });
 }
 
-void ConnSync::end_verification(const std::string& obstacle) {
+void ConnSync::end_verification(const std::string& error) {
     spot_check_.asks = 0;
     spot_check_.samples.clear();
     peer_channel_.set_spot_check(spot_check_);
-    std::exchange(verification_, std::nullopt)->done(obstacle);
+    std::exchange(verification_, std::nullopt)->done(error);
 }
 
 void ConnSync::answer_spot_check() {
@@ -263,7 +263,7 @@ void ConnSync::reconcile() {
     }
     if (peer_reconciler_->reaches_all()) {
         peer_reconciler_->when_synced(
-            [this](const ipvs::PeerState& most) { bulk_sync_.on_synced(most.there, most.here); });
+            [this](const ipvs::PeerState& max) { bulk_sync_.on_synced(max.there, max.here); });
         return;
     }
     const auto to = job == Job::send ? std::optional(daemons.begin()->second) : std::nullopt;

@@ -37,7 +37,7 @@ public:
     [[nodiscard]] const ipvs::SyncDaemons& own_daemons() const { return daemon_reconciler_.ours(); }
     [[nodiscard]] bool runs_a_daemon() const { return !daemon_reconciler_.running().empty(); }
     [[nodiscard]] std::string interface() const;  // empty unless the daemons of both roles run
-    [[nodiscard]] const std::string& trouble() const;
+    [[nodiscard]] const std::string& failure() const;
     // Why synchronisation is not authenticated on the network of the clients: "eth0: there is no ...". Empty if it is
     // authenticated, on another network, or off.
     [[nodiscard]] std::string exposure() const;
@@ -54,7 +54,7 @@ public:
     void send_all(std::function<void()> done);
     // Does send_all(), and then asks the other directors for a sample of the connections. The argument of `done` says why
     // a failover would break connections; it is empty if they have arrived.
-    using Verified = std::function<void(const std::string& obstacle)>;
+    using Verified = std::function<void(const std::string& error)>;
     void send_and_verify(Verified done);
 
 private:
@@ -71,13 +71,13 @@ private:
     void reconcile_peers();
     void watch_link();
     void update_link();
-    void on_trouble(std::string& of, const std::string& trouble);
+    void on_failure(std::string& of, const std::string& failure);
     void resend_after_gap();
     void answer_spot_check();
     void sample();
     void on_samples(const Result<std::vector<std::uint32_t>>& samples);
     void await_answers();
-    void end_verification(const std::string& obstacle);
+    void end_verification(const std::string& error);
     [[nodiscard]] ipvs::Table shared_table() const;
 
     asio::io_context& loop_;
@@ -85,7 +85,7 @@ private:
     const Desired& desired_;
     PeerChannel& peer_channel_;
     Callbacks callbacks_;
-    std::string daemon_trouble_, link_trouble_, peer_trouble_;
+    std::string daemon_failure_, link_failure_, peer_failure_;
     std::string wanted_on_;  // the interface of the desired daemons; empty: none
     preflight::LinkState link_;
     std::uint32_t source_ = 0;  // the last IPv4 address of that interface

@@ -10,7 +10,7 @@ namespace lvs::director {
 
 void ExportDriver::reconcile(const announce::Exports& desired, Duration interval) {
     if (desired_.table != 0 && desired_.table != desired.table) write({.table = desired_.table});
-    if (desired.table == 0) trouble_.clear();
+    if (desired.table == 0) failure_.clear();
     desired_ = desired;
     interval_ = interval;
     repair();
@@ -32,10 +32,10 @@ void ExportDriver::write(const announce::Exports& exports) {
         if (level != withdrawn)
             routes.insert({address, level == full ? announce::kFullMetric : announce::kLowPreferenceMetric});
     const auto written = announce::reconcile_export_routes(exports.table, routes);
-    const auto trouble = written ? "" : to_string(written.error());
-    if (std::exchange(trouble_, trouble) == trouble) return;
+    const auto failure = written ? "" : to_string(written.error());
+    if (std::exchange(failure_, failure) == failure) return;
     emit_(written ? events::daemon_event(ev::announce_failed, Level::notice, "the routes to announce are right again")
-                  : events::daemon_event(ev::announce_failed, Level::error, trouble + ", trying again"));
+                  : events::daemon_event(ev::announce_failed, Level::error, failure + ", trying again"));
 }
 
 }  // namespace lvs::director

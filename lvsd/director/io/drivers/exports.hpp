@@ -19,7 +19,7 @@ public:
     void reconcile(const announce::Exports& desired, Duration interval);  // empties the last table if this is another
     void repair();
     void stop() { desired_ = {}; }  // the routes stay as they are
-    [[nodiscard]] const std::string& trouble() const { return trouble_; }
+    [[nodiscard]] const std::string& failure() const { return failure_; }
 
 private:
     void write(const announce::Exports& exports);
@@ -28,7 +28,7 @@ private:
     asio::steady_timer timer_;
     announce::Exports desired_;
     Duration interval_{};
-    std::string trouble_;
+    std::string failure_;
 };
 
 }  // namespace lvs::director

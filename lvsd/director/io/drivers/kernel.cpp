@@ -78,14 +78,20 @@ void KernelDriver::count_for_screen() {
         reconciler_.reconcile_now();
 }
 
+void KernelDriver::add_problems(state::Problems& out) const {
+    using state::Cause;
+    add_error(out, Cause::sysctl, sysctl_failure());
+    add_error(out, Cause::ftp_helper, helper_failure());
+    if (const auto repair = repeated_drift(); !repair.empty())
+        out.push_back({kube_proxy_.empty() ? Cause::drift : Cause::kube_proxy, repair, kube_proxy_});
+}
+
 void KernelDriver::add_readings(Readings& out) const {
     out.daemon.ipvs = status();
     out.daemon.ipvs.last_error = error();
     out.lacks_ipvs = status_.lacks_ipvs();
     out.daemon.ipvs.refused = reconciler_.refused().size();
     out.daemon.ipvs.available = !status_.has_failed() && reconciler_.is_settled();
-    out.troubles.drift = repeated_drift();
-    out.troubles.kube_proxy = kube_proxy_;
     out.table = &reconciler_.table();
     out.fast_shares = &fast_shares_;
     out.maglev = &maglev_;
@@ -101,7 +107,7 @@ void KernelDriver::reconcile_settings() {
     for (const auto& kept : settings_.reconcile(desired_.kernel.value.sysctls))
         callbacks_.emit(event_of(kept));
     if (const auto& ports = desired_.kernel.value.helper_ports)
-        helper_.reconcile(*ports, [this](const std::string& trouble) { callbacks_.emit(helper_event(trouble)); });
+        helper_.reconcile(*ports, [this](const std::string& failure) { callbacks_.emit(helper_event(failure)); });
 }
 
 void KernelDriver::set_sync_refresh_period() {

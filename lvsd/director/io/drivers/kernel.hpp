@@ -45,6 +45,7 @@ public:
     void count_for_screen();
 
     void add_readings(Readings& out) const;
+    void add_problems(state::Problems& out) const;
     [[nodiscard]] bool is_stopped() const { return is_stopped_; }
     [[nodiscard]] std::string repeated_drift() const { return drift_.last_repair(monotonic_now()); }
     [[nodiscard]] const state::IpvsStatus& status() const { return status_.status(); }
@@ -92,7 +93,7 @@ private:
     RepeatedDrift drift_;
     FastShares fast_shares_;
     MaglevChecksums maglev_;
-    std::string kube_proxy_;        // see state::Troubles
+    std::string kube_proxy_;        // if kube-proxy runs in IPVS mode: the flag that stops it
     unsigned maglev_requests_ = 0;  // calls of read_maglev() since the pending query began
     bool is_stopped_ = false;
 };

@@ -26,11 +26,11 @@ void PeerChannel::configure(const model::Config& config, const Files& files, con
     report_.name = config_.name.empty() ? hostname_ : config_.name;
     restart_lease_ = config.global.restart_lease;
     if (!report_.spot_check) report_.spot_check.emplace();
-    trouble_.clear();
+    failure_.clear();
     const bool knows_others = config.announcing.table && (!config.sync.interface.empty() || !config_.peers.empty());
     if ((config.routers.empty() && !knows_others) || !config_.channel) return driver_.stop();
     if (!files.key) {  // without the key it would trust strangers
-        trouble_ = to_string(files.key.error());
+        failure_ = to_string(files.key.error());
         driver_.stop();
     }
     settings_ = {.key = {}, .links = links_of(config), .peers = {}, .ids = cluster_ids_of(config)};
@@ -50,14 +50,14 @@ void PeerChannel::configure(const model::Config& config, const Files& files, con
         report_.announcing.membership = peers::Membership::starting;
     if (report_.roles.empty() && !report_.has_connections()) report_.obstacle = "it is starting";
     driver_.set_digest(digest);
-    heard_.clear();
-    if (trouble_.empty()) start(cluster);
+    advert_senders_.clear();
+    if (failure_.empty()) start(cluster);
 }
 
 void PeerChannel::follow(const ClusterSettings& cluster) {
-    const bool has_key_again = !trouble_.empty() && !cluster.key.empty();  // from a join
+    const bool has_key_again = !failure_.empty() && !cluster.key.empty();  // from a join
     if (has_key_again) {
-        trouble_.clear();
+        failure_.clear();
         started_ = monotonic_now();
     }
     if (driver_.is_running() || has_key_again) start(cluster);
@@ -84,13 +84,13 @@ void PeerChannel::show(const state::Snapshot& snapshot, std::int64_t wall_offset
     routers_ = snapshot.routers;
     fill_report(report_, snapshot);
     report_.config_time = config_since_.time_since_epoch() + Duration(wall_offset_ns);
-    heard_ = advert_senders(snapshot);
+    advert_senders_ = advert_senders(snapshot);
     send_report();
 }
 
 void PeerChannel::send_report() {
     report_.config_age = monotonic_now() - config_since_;
-    driver_.set_report(report_, heard_);
+    driver_.set_report(report_, advert_senders_);
 }
 
 peers::BulkSync::Job PeerChannel::update_bulk_sync(peers::BulkSync& bulk_sync, bool is_on) {
@@ -106,7 +106,7 @@ peers::BulkSync::Job PeerChannel::update_bulk_sync(peers::BulkSync& bulk_sync, b
 
 ipvs::RemoteDirectors PeerChannel::others() const {
     using Channel = ipvs::RemoteDirectors::Channel;
-    if (!driver_.is_running()) return {.channel = trouble_.empty() ? Channel::off : Channel::broken};
+    if (!driver_.is_running()) return {.channel = failure_.empty() ? Channel::off : Channel::broken};
     const auto now = monotonic_now();
     auto out = remote_directors_of(members(), now, restart_lease_);
     out.key = sync_key_;
@@ -119,7 +119,7 @@ std::vector<peers::Member> PeerChannel::members() const {
     return driver_.is_running() ? driver_.channel().members() : std::vector<peers::Member>{};
 }
 
-HeardChoices PeerChannel::choices() const {
+RemoteChoices PeerChannel::choices() const {
     if (!driver_.is_running()) return {};
     return {true, driver_.channel().has_pending_handshake(), driver_.channel().choices()};
 }
@@ -142,35 +142,45 @@ ClusterView PeerChannel::view(std::int64_t wall_offset_ns) const {
 state::Cluster PeerChannel::status(std::int64_t wall_offset_ns) const {
     state::Cluster out;
     out.name = report_.name;
-    if (!trouble_.empty()) out.warnings.push_back("the cluster link is off: " + trouble_);
     out.channel = driver_.is_running();
     if (!out.channel) return out;
     const auto& channel = driver_.channel();
     const auto about = view(wall_offset_ns);
     out.authenticated = is_authenticated_;
-    out.peers = peers_of(channel.members(), about);
-    for (auto& warning : warnings_of(out.peers, about))
-        out.warnings.push_back(std::move(warning));
-    if (!driver_.trouble().empty()) out.warnings.push_back("the cluster link does not work: " + driver_.trouble());
+    out.directors = peers_of(channel.members(), about);
     if (const auto address = channel.wrong_key(about.now)) {
-        out.warnings.push_back(fmt::format(
-            "{} has another key for the cluster link, so a failover may break connections", to_string(*address)));
         // The director at this address may still run, so the status does not call it gone. The channel keeps it as a
         // member, because anybody can send a message with a wrong key.
-        std::erase_if(out.peers, [&address](const state::Peer& peer) {
+        std::erase_if(out.directors, [&address](const state::Peer& peer) {
             return peer.state == state::PeerState::gone &&
-                   std::ranges::count(peer.ways, *address, &state::PeerWay::address) != 0;
+                   std::ranges::count(peer.paths, *address, &state::PeerPath::address) != 0;
         });
     }
-    if (about.now - started_ > kFirstAnswer)
-        for (const auto& address : channel.unanswered())
-            if (!is_local_address(address))  // this director may have got it after configure()
-                out.warnings.push_back(fmt::format("{} is not reachable on the cluster link (UDP port {})",
-                                                   to_string(address), config_.port));
     for (std::size_t i = 0; i < peers::kIgnored; ++i)
         if (const auto count = channel.ignored().at(i); count != 0)
             out.ignored.emplace_back(peers::to_string(static_cast<peers::Ignored>(i)), count);
     std::ranges::sort(out.ignored);
+    return out;
+}
+
+state::Problems PeerChannel::problems() const {
+    using state::Cause;
+    if (!failure_.empty()) return {state::Problem{Cause::cluster_link, "the cluster link is off: " + failure_}};
+    if (!driver_.is_running()) return {};
+    const auto& channel = driver_.channel();
+    const auto about = view(0);
+    auto out = problems_of(peers_of(channel.members(), about), about);
+    if (!driver_.trouble().empty())
+        out.push_back({Cause::cluster_link, "the cluster link does not work: " + driver_.trouble()});
+    if (const auto address = channel.wrong_key(about.now))
+        out.push_back({.cause = Cause::other_key, .subject = to_string(*address)});
+    if (about.now - started_ <= kFirstAnswer) return out;
+    for (const auto& address : channel.unanswered()) {
+        if (is_local_address(address)) continue;  // this director may have got it after configure()
+        const auto name = to_string(address);
+        out.push_back({Cause::cluster_link,
+                       fmt::format("{} is not reachable on the cluster link (UDP port {})", name, config_.port), name});
+    }
     return out;
 }
 

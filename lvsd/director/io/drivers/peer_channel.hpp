@@ -31,6 +31,7 @@ public:
     [[nodiscard]] std::vector<cluster::Neighbor> neighbors() const;
     void show(const state::Snapshot& snapshot, std::int64_t wall_offset_ns);  // to the others
     [[nodiscard]] state::Cluster status(std::int64_t wall_offset_ns) const;
+    [[nodiscard]] state::Problems problems() const;
     // Gives `bulk_sync` the reports of the other directors, and sends them its request or answer.
     [[nodiscard]] peers::BulkSync::Job update_bulk_sync(peers::BulkSync& bulk_sync, bool is_on);
     // others(): how the other directors want to receive synchronised connections. set_unicast_address(): how this director does.
@@ -40,7 +41,7 @@ public:
     [[nodiscard]] bool has_connections() const { return report_.has_connections(); }
     void set_spot_check(const peers::SpotCheck& spot_check);  // sends it to the others
     void set_choices(std::vector<peers::Choice> choices) { driver_.set_choices(std::move(choices)); }  // likewise
-    [[nodiscard]] HeardChoices choices() const;
+    [[nodiscard]] RemoteChoices choices() const;
     void set_routers(std::vector<peers::OwnRouter> routers) { driver_.set_routers(std::move(routers)); }
     [[nodiscard]] const std::vector<model::AdvertMember>& advert_members() const {
         return driver_.channel().advert_members();
@@ -56,13 +57,13 @@ private:
     std::string place_, hostname_;
     Callbacks callbacks_;
     model::Cluster config_;
-    std::string trouble_;  // why the key is unusable
+    std::string failure_;  // why the key is unusable
     std::string sync_key_;
     Time started_{}, config_since_{};
     Duration restart_lease_{};
     peers::Report report_;
-    std::vector<state::Router> routers_;  // as last shown
-    std::vector<IpAddress> heard_;        // by VRRP, as last shown
+    std::vector<state::Router> routers_;     // as last shown
+    std::vector<IpAddress> advert_senders_;  // by VRRP, as last shown
     peers::Settings settings_;
     std::uint64_t digest_ = 0;
     peers::Driver driver_;

@@ -56,9 +56,9 @@ FoundSessions find_sessions(ipvs::Departures departures, bool has_source_nat) {
 
 // Passes the headers of segments to these ports. An IPv6 socket gets no IP header.
 std::vector<sock_filter> filter_for(Family family, const std::set<std::uint16_t>& ports) {
-    constexpr std::size_t kMostPorts = 200;
+    constexpr std::size_t kMaxPorts = 200;
     const sock_filter pass = BPF_STMT(BPF_RET | BPF_K, kHeaders);
-    if (ports.size() > kMostPorts) return {pass};
+    if (ports.size() > kMaxPorts) return {pass};
     std::vector<sock_filter> out;
     out.push_back(family == Family::ipv4 ? sock_filter BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, 0)
                                          : sock_filter BPF_STMT(BPF_LDX | BPF_IMM, 0));

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/dbus/io/arguments.hpp"
+
+#include <algorithm>
+
+namespace lvs::dbus {
+
+void Arguments::refuse(std::string why) {
+    if (!error_) error_ = std::move(why);
+}
+
+bool Arguments::check(int result) {
+    if (result < 0) refuse("the arguments are no valid D-Bus");
+    return result > 0;
+}
+
+std::string Arguments::text() {
+    const char* value = nullptr;
+    return check(sd_bus_message_read(call_, "s", &value)) ? value : "";
+}
+
+std::uint32_t Arguments::number() {
+    std::uint32_t value = 0;
+    check(sd_bus_message_read(call_, "u", &value));
+    return value;
+}
+
+void Arguments::read_options(const std::vector<Option>& known) {
+    std::vector<std::string_view> names;
+    for (const auto& option : known)
+        names.push_back(option.name);
+    check(sd_bus_message_enter_container(call_, 'a', "{sv}"));
+    while (!error_ && check(sd_bus_message_enter_container(call_, 'e', "sv"))) {
+        const auto name = text();
+        const auto option = std::ranges::find(known, name, &Option::name);
+        if (option == known.end())
+            return refuse(fmt::format("there is no option {}; expected one of {}", name, fmt::join(names, ", ")));
+        read_value(*option);
+        check(sd_bus_message_exit_container(call_));
+    }
+}
+
+void Arguments::read_value(const Option& option) {
+    const auto read = [&](const char* type, auto value) {
+        if (sd_bus_message_read(call_, "v", type, &value) <= 0)
+            refuse(fmt::format("the option {} has a wrong type; expected {}", option.name, type));
+        return value;
+    };
+    if (const auto* flag = std::get_if<bool*>(&option.value)) **flag = read("b", 0) != 0;
+    if (const auto* string = std::get_if<std::string*>(&option.value)) **string = read("s", "");
+    if (const auto* count = std::get_if<std::optional<std::uint32_t>*>(&option.value)) **count = read("u", 0U);
+    if (const auto* span = std::get_if<Duration*>(&option.value)) {
+        constexpr std::uint64_t kLongest = 50ULL * 365 * 86'400 * 1'000'000;  // its end must fit into a Time
+        const auto us = read("t", std::uint64_t{0});
+        if (us > kLongest) return refuse(fmt::format("the option {} is at most 50 years; 0 means never", option.name));
+        **span = std::chrono::microseconds(us);
+    }
+}
+
+}  // namespace lvs::dbus
