@@ -3,6 +3,7 @@
 
 import json
 import re
+import shutil
 import signal
 import time
 
@@ -201,6 +202,7 @@ def test_the_page_makes_a_cluster_applies_on_all_and_goes_back(pair):
     first, second = pair
     for director in pair:
         director.stop()
+        shutil.rmtree(director.state)  # a director with a history joins only with --force
         director.config.write_text(re.sub(r"(?s)\[cluster\].*", "", first.good))
         director.start("--name", director.node.name)
         director.page.shows("#directors", f"{director.node.name} (this director)")
