@@ -5,6 +5,23 @@ pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)
 lvs_library(lvs_regex base/regex.cpp)
 target_link_libraries(lvs_regex PUBLIC lvs_base PRIVATE PkgConfig::PCRE2)
 
+# The classes that protoc generates. Only one source file includes each header (lvsd/base/protobuf.hpp).
+pkg_check_modules(PROTOBUF REQUIRED IMPORTED_TARGET protobuf-lite)
+find_program(PROTOC protoc REQUIRED)
+set(generated ${PROJECT_BINARY_DIR}/generated)
+file(MAKE_DIRECTORY ${generated})
+add_library(lvs_protobuf STATIC)
+foreach(name lvsd/cluster/cluster lvsd/director/items lvsd/peers/peers)
+    add_custom_command(OUTPUT ${generated}/${name}.pb.cc ${generated}/${name}.pb.h
+        COMMAND ${PROTOC} --cpp_out=${generated} ${name}.proto
+        WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} DEPENDS ${PROJECT_SOURCE_DIR}/${name}.proto ${PROTOC} VERBATIM)
+    target_sources(lvs_protobuf PRIVATE ${generated}/${name}.pb.cc)
+endforeach()
+target_include_directories(lvs_protobuf SYSTEM PUBLIC ${generated})
+target_link_libraries(lvs_protobuf PUBLIC PkgConfig::PROTOBUF PRIVATE lvs_options)
+target_compile_options(lvs_protobuf PRIVATE -w)
+set_target_properties(lvs_protobuf PROPERTIES CXX_CLANG_TIDY "")
+
 # Each part adds itself here. tests/lint/includes.py says which part may include which.
 foreach(part model config import engine runtime runner peers cluster proxy acme state metrics dbus ctl announce preflight firewall
         warden director)

@@ -1,10 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/cluster/encoding.hpp"
 
+#include <fmt/core.h>
+
 namespace lvs::cluster {
 namespace {
 
 constexpr std::string_view kDigits = "0123456789abcdef";
+constexpr std::size_t kChecksumSize = 16;
+
+std::string checksum_of(std::string_view bytes) {
+    return fmt::format("{:016x}", hash_of(bytes));
+}
 
 }  // namespace
 
@@ -24,14 +31,13 @@ std::optional<std::string> from_hex(std::string_view text) {
 }
 
 std::string with_checksum(const std::string& bytes) {
-    return encode(hash_of(bytes)) + bytes;
+    return checksum_of(bytes) + bytes;
 }
 
 std::optional<std::string_view> without_checksum(std::string_view text) {
-    const auto checksum = decode<std::uint64_t>(text);
-    if (!checksum) return std::nullopt;
-    text.remove_prefix(sizeof *checksum);
-    return hash_of(text) == *checksum ? std::optional(text) : std::nullopt;
+    if (text.size() < kChecksumSize) return std::nullopt;
+    const auto bytes = text.substr(kChecksumSize);
+    return text.starts_with(checksum_of(bytes)) ? std::optional(bytes) : std::nullopt;
 }
 
 }  // namespace lvs::cluster

@@ -22,6 +22,20 @@ RevisionId id_of(const History::Entry& entry) {
 
 }  // namespace
 
+Blob blob_of(const Bundle& bundle) {
+    std::uint64_t hash = bundle.files.size();
+    const auto add = [&hash](std::string_view text) { hash = mixed(hash + hash_of(text)); };
+    for (const auto& [name, text, is_private] : bundle.files) {
+        add(name);
+        add(text);
+        add(is_private ? "private" : "");
+    }
+    std::ranges::for_each(bundle.patterns, add);
+    auto bytes = encode(bundle);
+    const auto checksum = hash_of(bytes);
+    return std::make_shared<const Content>(Content{hash, checksum, std::move(bytes)});
+}
+
 std::optional<Time> History::Entry::lapses() const {
     return revision.confirm_within == Duration{} ? std::nullopt : std::optional(applied + revision.confirm_within);
 }

@@ -32,15 +32,18 @@ struct Revision {  // its blob is the encoded Bundle
     std::vector<std::uint64_t> texts{};  // hashes of its files
     // The hashes of the files that not everybody could read. A Bundle has no modes, because they differ among directors.
     std::vector<std::uint64_t> restricted{};
+    UnknownFields unknown{};
 };
 struct DueRevision {
     static constexpr Kind kKind = Kind::due_revision;
     DirectorId director = 0;
     RevisionId revision = 0;
+    UnknownFields unknown{};
 };
 struct Confirmation {
     static constexpr Kind kKind = Kind::confirmation;
     RevisionId revision = 0;
+    UnknownFields unknown{};
 };
 
 // The files of one configuration.
@@ -53,6 +56,8 @@ struct Bundle {
     std::vector<File> files;
     std::vector<std::string> patterns;  // as in `include`; a file on the disk that matches one must be in `files`
 };
+// Its hash comes from the members, not from the encoding. So all versions of lvsd give the same files the same hash.
+[[nodiscard]] Blob blob_of(const Bundle& bundle);
 
 struct DiskChange {  // if a director wrote a bundle
     bool differs = false;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The messages of the replication link. A director ignores the types that it does not know, so a later version may
-// append alternatives to Message.
+// The messages of the replication link. cluster.proto has their bytes.
 #pragma once
 
 #include <array>
@@ -15,7 +14,7 @@
 namespace lvs::cluster {
 
 // The handoff stores the first set, together with the overrides that follow from it. store.hpp has the second.
-enum class Topic : std::uint8_t { overrides, shared, last = shared };
+enum class Topic : std::uint8_t { overrides, shared };
 inline constexpr std::array kTopics{Topic::overrides, Topic::shared};
 struct Versions {
     Version overrides, shared;
@@ -24,8 +23,7 @@ struct Versions {
     friend bool operator==(const Versions&, const Versions&) = default;
 };
 
-struct Holdings {  // a director loses them in a join, unless the cluster has them, too
-    static constexpr std::size_t kRequiredMembers = 1;
+struct Holdings {                                 // a director loses them in a join, unless the cluster has them, too
     std::vector<std::string> addresses{};         // its virtual routers and services have them
     std::vector<std::uint64_t> configurations{};  // the hashes of those in its history
     std::vector<ItemId> overrides{};
@@ -86,10 +84,9 @@ struct Counted {
     bool is_counting = false;  // `connections` lacks those of a server
 };
 
-using Message = std::variant<Hello, Welcome, Update, Saved, Prepare, Vote, Switch, Finish, CountConnections, Counted>;
+struct UnknownMessage {};  // its kind or its topic is of a later version; the receiver ignores it
 
-[[nodiscard]] inline bool is_known_type(std::string_view bytes) {
-    return bytes.empty() || static_cast<std::uint8_t>(bytes.front()) < std::variant_size_v<Message>;
-}
+using Message = std::variant<Hello, Welcome, Update, Saved, Prepare, Vote, Switch, Finish, CountConnections, Counted,
+                             UnknownMessage>;
 
 }  // namespace lvs::cluster

@@ -64,9 +64,10 @@ void Replica::on(Time, const Opened& opened) {
 
 void Replica::on(Time now, const Received& received) {
     const auto found = connections_.find(received.connection);
-    if (found == connections_.end() || !is_known_type(received.bytes)) return;
+    if (found == connections_.end()) return;
     const auto from = found->second.peer;
     auto message = decode<Message>(received.bytes);
+    if (message && std::holds_alternative<UnknownMessage>(*message)) return;
     const auto* hello = message ? std::get_if<Hello>(&*message) : nullptr;
     const auto* welcome = message ? std::get_if<Welcome>(&*message) : nullptr;
     if (joining_ && joining_->connection == received.connection) {

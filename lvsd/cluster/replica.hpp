@@ -16,7 +16,7 @@
 // operator puts into the file counts at once, and ends the connections of the former one.
 //
 // Files: replica.cpp (connections and states), membership.cpp (members, tokens, keys), replicated_set.cpp, history.cpp,
-// link_addresses.cpp, rollout.cpp, store.cpp (the state directory), encoding.cpp and message.hpp (the bytes).
+// link_addresses.cpp, rollout.cpp, store.cpp (the state directory), message.hpp, encoding.cpp and schema.cpp (the bytes).
 // All of it is pure: no clock, no socket, no thread. VRRP and traffic never wait for it, except that a
 // starting director waits a moment for the state of the others. Owner: the director.
 #pragma once
@@ -43,17 +43,20 @@ struct Member {  // written by the directors that it has connected to
     DirectorId id = 0;
     std::string name;
     IpAddress address;
+    UnknownFields unknown{};
     friend bool operator==(const Member&, const Member&) = default;
 };
 struct RemovedMember {
     static constexpr Kind kKind = Kind::removed_member;
     DirectorId id = 0;
+    UnknownFields unknown{};
 };
 struct NextKey {
     static constexpr Kind kKind = Kind::next_key;
     std::string key;
     std::string replaces;    // the secret of the former key
     bool is_active = false;  // all members have stored it
+    UnknownFields unknown{};
 };
 
 struct Neighbor {  // a director that lvsd/peers has heard with the same key

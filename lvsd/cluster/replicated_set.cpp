@@ -39,7 +39,8 @@ SetState ReplicatedSet::state(Time now, const Version& known) const {
     SetState out{seen_, {}};
     for (const auto& [id, entry] : entries_) {
         auto& payload = out.items.emplace_hint(out.items.end(), id, std::nullopt)->second;
-        if (!covers(known, id)) payload = {entry.kind, age_at(now, entry.added), entry.value, entry.blob};
+        if (!covers(known, id))
+            payload = {entry.kind, age_at(now, entry.added), entry.value, entry.blob, entry.unknown};
     }
     return out;
 }
@@ -61,7 +62,7 @@ bool ReplicatedSet::merge(Time now, const SetState& other) {
             note(own->second.kind);
         }
         if (covers(seen_, id)) continue;
-        entries_.emplace(id, Entry{payload->kind, now - payload->age, payload->value, payload->blob});
+        entries_.emplace(id, Entry{payload->kind, now - payload->age, payload->value, payload->blob, payload->unknown});
         note(payload->kind);
     }
     if (!covers(seen_, other.seen)) ++generation_;

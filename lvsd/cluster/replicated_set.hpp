@@ -54,6 +54,7 @@ struct Payload {
     Duration age{};  // the time since the item was added
     std::string value;
     Blob blob;
+    UnknownFields unknown{};
 };
 struct SetState {
     Version seen;
@@ -75,6 +76,7 @@ public:
 
     template <class T>
     ItemId add(Time added, const T& value, Blob blob = nullptr) {
+        static_assert(std::is_same_v<decltype(T::unknown), UnknownFields>, "a changed copy must keep later fields");
         return insert({static_cast<std::uint8_t>(T::kKind), added, encode(value), std::move(blob)});
     }
     void erase(ItemId id);
@@ -116,6 +118,7 @@ private:
         Time added{};
         std::string value;
         Blob blob;
+        UnknownFields unknown{};
     };
     ItemId insert(Entry entry);
     void note(std::uint8_t kind);

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "lvsd/base/hash.hpp"
-#include "lvsd/cluster/encoding.hpp"
+#include "lvsd/cluster/replicated_set.hpp"
 #include "lvsd/runner/resolver.hpp"
 
 namespace lvs::director {
@@ -108,6 +108,7 @@ private:
         const auto taken = get<std::int64_t>("taken_us");
         const auto bytes = cluster::from_hex(get("orders")).value();
         if (taken < 0 || taken > kLatest || hash_of(bytes) != get<std::uint64_t>("hash")) return false;
+        if (!cluster::decode<cluster::SetState>(bytes)) return false;
         for (const auto& id : record_.at("passed_over").as_array())
             out_.passed_over.insert(json::value_to<std::uint64_t>(id));
         out_.orders = bytes;

@@ -104,7 +104,7 @@ Additions add_servers(model::Config& config, std::vector<cluster::Item<AddedServ
     // A server without a route needs routes that still have the same servers.
     std::ranges::stable_partition(added, [](const auto& item) { return item.value.route.empty(); });
     for (const auto& item : added) {
-        const auto& [target, weight, route] = item.value;
+        const auto& [target, weight, route, unknown] = item.value;
         const auto* found = service_of(config, target);
         const bool is_known =
             found != nullptr && std::ranges::count(found->servers, target.server, &model::RealServer::address) != 0;

@@ -41,6 +41,7 @@ struct ServerOrder {
     std::string director;           // where it was given
     std::vector<std::uint64_t> replaces{};
     ServerRef former{};  // the target before its last change, for the directors that still have that configuration
+    cluster::UnknownFields unknown{};
 };
 
 struct AddedServer {  // `lvsctl server add`; a server has one for each route
@@ -48,6 +49,7 @@ struct AddedServer {  // `lvsctl server add`; a server has one for each route
     ServerRef target;
     std::optional<std::uint32_t> weight;
     std::string route;
+    cluster::UnknownFields unknown{};
     friend bool operator==(const AddedServer&, const AddedServer&) = default;
 };
 

@@ -4,7 +4,7 @@
 //
 //   offset  size
 //        0     4  "LVSp"
-//        4     1  format: 1
+//        4     1  format: 2
 //        5     1  kind
 //        6     2  0
 //        8     8  session of the sender, a random number chosen at its start
@@ -12,10 +12,10 @@
 //       24     8  session of the receiver; 0: not known
 //       32     8  the number of the receiver's last challenge; 0: none
 //       40    32  HMAC-SHA256 of the whole message, with zeros here; without a key all zeros
-//       72        fields: type (1 byte), size (2 bytes), value
+//       72        the message Body of peers.proto
 //
 // Numbers are little-endian. read() checks the size, the first five bytes and the HMAC before it looks at anything else.
-// It skips kinds and fields it does not know, and values that are longer than expected, so a later version can add more.
+// It skips kinds and fields that it does not know, and cuts long texts and lists, so a later version can add more.
 // A field that is missing keeps its default.
 #pragma once
 
@@ -31,10 +31,10 @@ namespace lvs::peers {
 
 inline constexpr std::size_t kHeader = 72;
 inline constexpr std::size_t kMaxMessage = 1232;  // fits into one packet on every IPv6 link
-inline constexpr std::size_t kRolesPerMessage = 48;
+inline constexpr std::size_t kRolesPerMessage = 32;
 inline constexpr std::size_t kIdsPerMessage = 8;
-inline constexpr std::size_t kChoicesPerMessage = 60;
-inline constexpr std::size_t kSourcesPerMessage = 44;
+inline constexpr std::size_t kChoicesPerMessage = 52;
+inline constexpr std::size_t kSourcesPerMessage = 37;
 
 enum class Kind : std::uint8_t {
     hello = 1,      // announces the sender

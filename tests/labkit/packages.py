@@ -25,7 +25,7 @@ GROUPS = {
         "g++", "cmake", "make", "python3", "ninja-build", "ccache", "pkg-config", "libnl-3-dev", "libnl-route-3-dev",
         "libboost1.81-dev", "libboost-json1.81-dev", "libtomlplusplus-dev", "libsystemd-dev",
         "libssl-dev", "libfmt-dev", "libcli11-dev", "libgtest-dev", "libgmock-dev", "libseccomp-dev",
-        "libnghttp2-dev", "libpcre2-dev", "libncurses-dev", "libc-ares-dev",
+        "libnghttp2-dev", "libpcre2-dev", "libncurses-dev", "libc-ares-dev", "libprotobuf-dev", "protobuf-compiler",
     ),
     "clang": ("clang-19", "lld-19"),
     "sanitized": ("libclang-rt-19-dev",),

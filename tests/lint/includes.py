@@ -63,7 +63,7 @@ EXCEPTIONS = [
 ]
 
 # include -> the only files that may have it: costly to compile, or to be replaced in one place.
-ONLY_IN = [(re.compile(r"toml"), "lvsd/config/parse*.cpp")]
+ONLY_IN = [(re.compile(r"toml"), "lvsd/config/parse*.cpp"), (re.compile(r".*\.pb\.h$|google/protobuf/"), "*.cpp")]
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
 
@@ -155,6 +155,7 @@ PLANTED = [
     ("#include <boost/asio/ip/tcp.hpp>\n", "checkers/http/http.cpp", "checkers/http is pure"),
     ("#include <openssl/ssl.h>\n", "checkers/http/http.cpp", "checkers/http is pure"),
     ("#include <toml++/toml.h>\n", "lvsd/engine/engine.cpp", "only lvsd/config/parse*.cpp"),
+    ("#include <lvsd/peers/peers.pb.h>\n", "vrrp/vrrp.hpp", "only *.cpp"),
     ("#include <string>\n", "lvsd/new/new.hpp", "add the part new"),
 ] + [(f"#include <{header}>\n", "vrrp/machine.cpp", "vrrp is pure") for header in
      ("sys/socket.h", "ctime", "thread", "random", "mutex", "boost/asio.hpp", "netlink/netlink.h", "systemd/sd-bus.h",

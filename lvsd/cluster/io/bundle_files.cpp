@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <ranges>
 
+#include "lvsd/cluster/store.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::cluster {
@@ -130,13 +131,6 @@ Result<std::string> save_copy(const FileChange& change, const std::string& copie
     return fmt::format("{} had local changes, and was {}; a copy is {}", change.path,
                        change.next != nullptr ? "replaced" : "removed", copy);
 }
-
-struct Journal {
-    std::string main;
-    Bundle bundle;
-    std::vector<std::uint64_t> restricted;
-    std::map<std::string, std::optional<std::string>> former{};  // by path: the texts that change; absent: a new file
-};
 
 std::string journal_path(const std::string& state_dir) {
     return state_dir + "/unfinished-write";

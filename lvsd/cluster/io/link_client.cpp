@@ -5,6 +5,7 @@
 #include <linux/rtnetlink.h>
 #include <net/if.h>
 
+#include "lvsd/cluster/encoding.hpp"
 #include "lvsd/runtime/fd_link.hpp"
 #include "lvsd/runtime/netlink.hpp"
 #include "lvsd/runtime/socket_address.hpp"
@@ -109,8 +110,7 @@ void LinkClient::listen() {
 }
 
 void LinkClient::send(const wire::ToLink& message, std::vector<Fd> fds) {
-    const auto bytes = encode(message);
-    if (process_) process_->send({bytes.begin(), bytes.end()}, std::move(fds));
+    if (process_) process_->send(wire::LinkCodec::encode(message), std::move(fds));
 }
 
 void LinkClient::carry_out(LinkCommand command) {
@@ -127,14 +127,16 @@ void LinkClient::carry_out(LinkCommand command) {
         send(*close);
     } else {
         const auto& [connection, message] = std::get<Send>(command);
-        const auto bytes = encode(message);
+        std::vector<std::uint8_t> length;
+        WireWriter(length).number(static_cast<std::uint32_t>(message.size()));
+        const auto bytes = std::string(length.begin(), length.end()) + message;
         for (std::size_t done = 0; done < bytes.size(); done += wire::kMaxPiece)
             send(Send{connection, bytes.substr(done, wire::kMaxPiece)});
     }
 }
 
 Result<void> LinkClient::on_message(std::span<const std::uint8_t> bytes) {
-    auto message = decode<wire::FromLink>({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
+    auto message = wire::LinkCodec::decode<wire::FromLink>(bytes, "invalid message");
     const auto* alive = message ? std::get_if<wire::Alive>(&*message) : nullptr;
     if (!message || (alive != nullptr && alive->version != wire::kVersion))
         return fail(std::errc::bad_message, "it has another version than lvsd");
@@ -153,14 +155,15 @@ void LinkClient::on_piece(const Received& piece) {
     if (found == connections_.end()) return;
     auto& input = found->second;
     input += piece.bytes;
-    while (const auto length = decode<std::uint32_t>(input)) {
-        if (*length > kMaxMessage) {
+    while (input.size() >= kLengthSize) {
+        const auto length = WireReader(bytes_of(input)).number<std::uint32_t>();
+        if (length > kMaxMessage) {
             carry_out(Close{piece.connection});
             return callbacks_.on_event(Closed{piece.connection, "its message is too long"});
         }
-        if (input.size() < kLengthSize + *length) return;
-        callbacks_.on_event(Received{piece.connection, input.substr(kLengthSize, *length)});
-        input = input.substr(kLengthSize + *length);
+        if (input.size() < kLengthSize + length) return;
+        callbacks_.on_event(Received{piece.connection, input.substr(kLengthSize, length)});
+        input = input.substr(kLengthSize + length);
     }
 }
 

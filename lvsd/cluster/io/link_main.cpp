@@ -78,7 +78,7 @@ private:
 
     // It waits for lvsd, which never waits for it.
     static void report(const wire::FromLink& message) {
-        const auto bytes = encode(message);
+        const auto bytes = wire::LinkCodec::encode(message);
         (void)TEMP_FAILURE_RETRY(::send(kLink, bytes.data(), bytes.size(), MSG_NOSIGNAL));
     }
 
@@ -88,7 +88,8 @@ private:
         std::vector<Fd> fds;
         const auto size = receive_message(kLink, buffer, fds);
         if (size <= 0) return size < 0 && (errno == EAGAIN || errno == EINTR);
-        auto message = decode<wire::ToLink>({reinterpret_cast<char*>(buffer.data()), static_cast<std::size_t>(size)});
+        auto message =
+            wire::LinkCodec::decode<wire::ToLink>({buffer.data(), static_cast<std::size_t>(size)}, "invalid message");
         if (!message) return false;
         if (auto* accept = std::get_if<wire::Accept>(&*message)) {
             tls_.set_secrets(std::move(accept->secrets));

@@ -4,12 +4,12 @@
 // finds the messages in it.
 #pragma once
 
-#include "lvsd/cluster/encoding.hpp"
+#include "lvsd/base/codec.hpp"
 #include "lvsd/cluster/link.hpp"
 
 namespace lvs::cluster::wire {
 
-inline constexpr std::uint32_t kVersion = 2;
+inline constexpr std::uint32_t kVersion = 3;
 inline constexpr std::size_t kMaxPiece = 60'000;
 inline constexpr std::size_t kMaxDatagram = kMaxPiece + 1024;
 
@@ -29,5 +29,11 @@ struct Alive {  // the first message, and then once a second
     std::uint32_t version = kVersion;
 };
 using FromLink = std::variant<Alive, Opened, Received, Closed>;
+
+struct Rules {
+    using Count = std::uint16_t;
+    static bool validate(CloseCause cause) { return cause <= CloseCause::last; }
+};
+using LinkCodec = Codec<Rules>;
 
 }  // namespace lvs::cluster::wire

@@ -15,8 +15,8 @@ namespace {
 
 constexpr std::array kIndexes{"index", "index.copy"};
 
-std::string blob_name(std::uint64_t hash) {
-    return fmt::format("{:016x}", hash);
+std::string blob_name(std::uint64_t checksum) {
+    return fmt::format("{:016x}", checksum);
 }
 
 std::set<std::string> names_in(const std::string& directory) {
@@ -27,15 +27,36 @@ std::set<std::string> names_in(const std::string& directory) {
     return out;
 }
 
+bool has_foreign_store(const std::string& state_dir) {
+    bool is_foreign = false;
+    for (const auto* name : kIndexes) {
+        const auto index = read_file(state_dir + "/cluster/" + name).value_or("");
+        if (index.starts_with(kIndexFormat)) return false;
+        is_foreign |= has_other_format(index);
+    }
+    return is_foreign;
+}
+
+// Moves the whole directory in one step, and returns its new path.
+Result<std::string> move_foreign_store(const std::string& state_dir) {
+    const auto from = state_dir + "/cluster";
+    auto to = state_dir + "/other-format-XXXXXX";
+    const bool has_place = ::mkdtemp(to.data()) != nullptr;
+    if (has_place && std::rename(from.c_str(), to.c_str()) == 0) return to;
+    const int error = errno;
+    if (has_place) std::remove(to.c_str());
+    return fail_errno(error, fmt::format("move {} away, which has the format of another version of lvsd", from));
+}
+
 }  // namespace
 
 StoreRead read_store(const std::string& state_dir, const Blob& spare) {
     const auto directory = state_dir + "/cluster/";
     StoreRead out;
-    const auto read_blob = [&](std::uint64_t hash) {
-        auto text = read_file(directory + blob_name(hash)).value_or("");
-        if (hash_of(text) != hash) out.damaged.insert(directory + blob_name(hash));
-        return spare && spare->hash == hash ? spare->text : text;
+    const auto read_blob = [&](std::uint64_t checksum) {
+        auto text = read_file(directory + blob_name(checksum)).value_or("");
+        if (hash_of(text) != checksum) out.damaged.insert(directory + blob_name(checksum));
+        return spare && spare->checksum == checksum ? spare->text : text;
     };
     for (const auto* name : kIndexes) {
         if (auto store =
@@ -53,6 +74,14 @@ StoreRead read_store(const std::string& state_dir, const Blob& spare) {
 
 std::string set_aside(const std::string& state_dir, const std::set<std::string>& damaged) {
     if (damaged.empty()) return {};
+    if (has_foreign_store(state_dir)) {
+        const auto moved = move_foreign_store(state_dir);
+        if (!moved) return "cannot " + to_string(moved.error());
+        return fmt::format(
+            "{}/cluster has the format of another version of lvsd, so its history, members and certificates are not "
+            "used (moved to {})",
+            state_dir, *moved);
+    }
     const auto what = fmt::format("{}{} cannot be used", *damaged.rbegin(),
                                   damaged.size() > 1 ? fmt::format(" and {} more files", damaged.size() - 1) : "");
     auto directory = state_dir + "/damaged-XXXXXX";
@@ -63,14 +92,18 @@ std::string set_aside(const std::string& state_dir, const std::set<std::string>&
 }
 
 Result<void> write_store(const std::string& state_dir, const Store& store) {
+    if (has_foreign_store(state_dir)) {
+        const auto moved = move_foreign_store(state_dir);
+        if (!moved) return std::unexpected(moved.error());
+    }
     const auto directory = state_dir + "/cluster/";
     const auto [index, blobs] = print_store(store, wall_offset_ns());
     ::mkdir(state_dir.c_str(), 0755);  // if these fail, the first write says why
     ::mkdir(directory.c_str(), 0700);
     auto unused = names_in(directory);
-    for (const auto& [hash, blob] : blobs)
-        if (unused.erase(blob_name(hash)) == 0)
-            if (auto written = write_file_atomically(directory + blob_name(hash), blob->text, 0600); !written)
+    for (const auto& [checksum, blob] : blobs)
+        if (unused.erase(blob_name(checksum)) == 0)
+            if (auto written = write_file_atomically(directory + blob_name(checksum), blob->text, 0600); !written)
                 return written;
     for (const auto* name : kIndexes) {
         if (auto written = write_file_atomically(directory + name, index, 0600); !written) return written;

@@ -14,12 +14,13 @@ struct StoreRead {
     Store store{};                    // all that is intact; empty if there is none
     std::set<std::string> damaged{};  // the paths of the files that are missing or unusable
 };
-// It changes no file. `spare` may be null; it takes the place of a damaged file with the same hash.
+// It changes no file. `spare` may be null; it takes the place of a damaged file with the same checksum.
 [[nodiscard]] StoreRead read_store(const std::string& state_dir, const Blob& spare = nullptr);
 // Moves damaged files into a new directory beside `cluster`, where write_store() does not remove them. Returns a sentence
 // for the operator; empty: there are none.
 [[nodiscard]] std::string set_aside(const std::string& state_dir, const std::set<std::string>& damaged);
-// The new blobs come first and the index last, so a crash leaves the old store or the new one.
+// The new blobs come first and the index last, so a crash leaves the old store or the new one. A store of another
+// format is never overwritten: it is moved aside first, or the write fails.
 [[nodiscard]] Result<void> write_store(const std::string& state_dir, const Store& store);
 
 }  // namespace lvs::cluster

@@ -95,7 +95,7 @@ ConfigLoaded read_and_compare(const ReadConfig& request, const Places& places, c
 
 ConfigLoaded read_named_files(config::Loaded loaded, const Places& places, Files before) {
     const auto bundle = cluster::bundle_of(loaded.sources, places.config);
-    before.bundle = cluster::make_blob(cluster::encode(bundle));
+    before.bundle = cluster::blob_of(bundle);
     before.texts.clear();
     for (const auto& file : bundle.files)
         before.texts.push_back(hash_of(file.text));

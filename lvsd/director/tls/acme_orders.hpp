@@ -29,6 +29,7 @@ namespace lvs::director {
 struct AcmeAccount {
     static constexpr cluster::Kind kKind = cluster::Kind::acme_account;
     std::string directory, key;
+    cluster::UnknownFields unknown{};
 };
 struct AcmeAttempt {
     static constexpr cluster::Kind kKind = cluster::Kind::acme_order;
@@ -37,16 +38,19 @@ struct AcmeAttempt {
     std::uint32_t number = 1;  // since the last success
     bool is_running = true;
     acme::Failed failure{};  // while it runs: that of the attempt before
+    cluster::UnknownFields unknown{};
 };
 struct AcmeChallenge {
     static constexpr cluster::Kind kKind = cluster::Kind::acme_challenge;
     std::string host;
     acme::Challenge challenge;
+    cluster::UnknownFields unknown{};
 };
 struct AcmeCertificate {  // its blob has the text
     static constexpr cluster::Kind kKind = cluster::Kind::acme_certificate;
     std::string directory, host, director_name;
     proxy::CertificateInfo info;
+    cluster::UnknownFields unknown{};
 };
 
 struct AcmeJob {  // for the driver

@@ -27,7 +27,6 @@ namespace lvs::director {
 struct SharedFile {  // its blob has the text
     static constexpr cluster::Kind kKind = cluster::Kind::certificate;
     static constexpr std::uint64_t kNobody = UINT64_MAX;  // an `owner`
-    static constexpr std::size_t kRequiredMembers = 6;
     std::string path;
     std::uint64_t owner = 0;
     std::string owner_name;
@@ -36,6 +35,7 @@ struct SharedFile {  // its blob has the text
     bool is_removed = false;  // its owner has only the text
     bool is_self_signed = false;
     std::uint64_t overwritten_on = 0;  // the director where a worse file has replaced this orphan; 0: none
+    cluster::UnknownFields unknown{};
 };
 
 // The effect of a reload on the last certificate of a host, if its file is missing.

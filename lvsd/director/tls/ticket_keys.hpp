@@ -19,6 +19,7 @@ struct TicketKey {
     std::string secret;
     std::uint64_t rank = 0;  // above that of all keys that its maker knew
     bool revokes = false;    // the keys of lower rank
+    cluster::UnknownFields unknown{};
 };
 
 class TicketKeys {

@@ -43,8 +43,11 @@ std::vector<std::string> hosts_to_order(const model::Acme& acme, const model::Vi
 std::uint64_t served_names(const model::Config& config, const CertificateFiles& files) {
     std::uint64_t out = 0;
     for (const auto& service : config.services)
-        for (const auto& text : files.texts(service))
-            out = mixed(out + hash_of(cluster::encode(text.names)));
+        for (const auto& text : files.texts(service)) {
+            out = mixed(out + text.names.size() + 1);
+            for (const auto& name : text.names)
+                out = mixed(out + hash_of(name));
+        }
     return out;
 }
 

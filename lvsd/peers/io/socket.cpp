@@ -17,7 +17,8 @@ namespace lvs::peers {
 namespace {
 
 constexpr int kHops = 255;
-constexpr int kTrafficClass = 0xc0;  // CS6, network control
+constexpr int kTrafficClass = 0xc0;        // CS6, network control
+constexpr int kReceiveBuffer = 512 << 10;  // bytes; one report of kMaxRoles routers is 120 datagrams
 
 bool set_up(int fd, Family family) {
     if (family == Family::ipv4)
@@ -65,6 +66,8 @@ Result<Socket> Socket::open(Family family, std::uint16_t port) {
     const auto address = socket_address({any, port});
     if (!out.fd_ || !set_up(out.fd_.get(), family) || ::bind(out.fd_.get(), address.get(), address.size) != 0)
         return fail_errno(errno, fmt::format("open UDP port {} ({})", port, to_string(family)));
+    if (!set_option(out.fd_.get(), SOL_SOCKET, SO_RCVBUFFORCE, kReceiveBuffer))
+        (void)set_option(out.fd_.get(), SOL_SOCKET, SO_RCVBUF, kReceiveBuffer);  // in a container
     return out;
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The parsers of lvsd/cluster. The input is in turn a message of a member, whose items a director then uses, a datagram of
-// lvsd-link, a bundle, and the index of the store.
+// lvsd-link, a journal, a bundle, and the index of the store.
 #include "lvsd/cluster/io/link_wire.hpp"
 #include "lvsd/cluster/store.hpp"
 #include "lvsd/director/server_orders.hpp"
@@ -43,9 +43,10 @@ void receive(const std::string& bytes) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const std::string bytes(reinterpret_cast<const char*>(data), size);
     receive(bytes);
-    (void)decode<wire::FromLink>(bytes);
+    (void)wire::LinkCodec::decode<wire::FromLink>({data, size}, "");
+    (void)decode<Journal>(bytes);
     (void)decode<Bundle>(bytes);
     (void)parse_store(
-        "lvsd cluster 1\n" + encode(hash_of(bytes)) + bytes, [](std::uint64_t) { return std::string("x"); }, kNow, 0);
+        std::string(kIndexFormat) + with_checksum(bytes), [](std::uint64_t) { return std::string("x"); }, kNow, 0);
     return 0;
 }

@@ -23,7 +23,7 @@ void deliver(Channel& channel, Time now, std::span<const std::uint8_t> bytes, Ef
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const auto message = read({data, size}, "");
-    if (!message || message->report.roles.size() > kRolesPerMessage) return 0;  // this version cannot write that many
+    if (!message) return 0;
     if (message->kind >= Kind::hello && message->kind <= Kind::sources) {
         const auto again = read(write(*message, ""), "");
         LVS_ASSERT(again && again->from == message->from && again->nonce == message->nonce);

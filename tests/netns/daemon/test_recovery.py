@@ -142,6 +142,18 @@ def test_a_single_director_serves_the_new_file_of_a_site_that_returns(cluster):
     assert alone.alerts() == []
 
 
+def test_a_store_of_another_format_stays_whole_and_raises_an_alert(cluster):
+    _, second, certificate = pair(cluster, SITE)
+    assert second.stop() == 0
+    for index in second.state.glob("cluster/index*"):
+        index.write_text("lvsd cluster 1\nits items")
+    before = {each.name: each.read_bytes() for each in second.state.glob("cluster/*")}
+    second.start()
+    wait_served(second, certificate)
+    assert "has the format of another version of lvsd" in alerts(second)
+    assert {each.name: each.read_bytes() for each in second.state.glob("other-format-*/*")} == before
+
+
 def test_a_damaged_file_costs_only_itself(cluster):
     first, second, certificate = pair(cluster, SITE + "# former\n")
     first.config.write_text(SITE + "# current\n")

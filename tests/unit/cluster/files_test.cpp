@@ -109,6 +109,25 @@ TEST_F(FilesTest, WithoutAnyIndexNoBlobIsRemoved) {
     EXPECT_TRUE(std::any_of(fs::recursive_directory_iterator(folder), {}, has_key));
 }
 
+TEST_F(FilesTest, AStoreOfAnotherFormatIsMovedAsideWhole) {
+    const auto plant = [this] {
+        fs::create_directory(folder / "cluster");
+        write("cluster/index", "lvsd cluster 1\nits items");
+        write("cluster/0123456789abcdef", "a key");
+    };
+    plant();
+    const auto alert = set_aside(folder, read_store(folder).damaged);
+    EXPECT_NE(alert.find("has the format of another version of lvsd"), std::string::npos) << alert;
+    plant();  // as if the move had failed at the start
+    ASSERT_TRUE(write_store(folder, {}));
+    std::multiset<std::string> texts;
+    for (const auto& entry : fs::recursive_directory_iterator(folder))
+        texts.insert(read_file(entry.path()).value_or(""));
+    EXPECT_EQ(texts.count("a key"), 2U);
+    EXPECT_EQ(texts.count("lvsd cluster 1\nits items"), 2U);
+    EXPECT_TRUE(read_store(folder).damaged.empty());
+}
+
 TEST_F(FilesTest, AnInterruptedInstallIsFinishedAndALaterEditStays) {
     write("lvsd.toml", "old");
     write("conf.d/old", "old");

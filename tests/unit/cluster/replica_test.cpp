@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/unit/protobuf.hpp"
+
 namespace lvs::cluster {
 namespace {
 
@@ -109,7 +111,7 @@ TEST_F(ReplicaTest, ACopyAtAnotherAddressDoesNotDisplaceAMember) {
 
 TEST_F(ReplicaTest, AMessageOfALaterVersionIsIgnoredAndAnInvalidOneEndsTheConnection) {
     ASSERT_TRUE(greet("the key"));
-    replica.on_event(now, Received{connection, "\xf0 later"});
+    replica.on_event(now, Received{connection, bytes_field(900, "later")});
     ASSERT_TRUE(say(Update{Topic::shared, {}}));
     EXPECT_EQ(replica.connected(), std::vector<DirectorId>{2});
     EXPECT_FALSE(say(Update{Topic::shared, {{}, {{{5, 1}, std::nullopt}}}}));

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "lvsd/cluster/history.hpp"
+#include "tests/unit/protobuf.hpp"
 
 namespace lvs::cluster {
 namespace {
@@ -66,11 +67,13 @@ TEST(ReplicatedSet, AStateWithoutAPayloadThatIsNeededChangesNothing) {
 }
 
 TEST(ReplicatedSet, ItPassesOnTheKindsAndMembersOfALaterVersion) {
-    const SetState later{
-        {{7, 2}},
-        {{{7, 1}, Payload{200, {}, "unknown", nullptr}},
-         {{7, 2},
-          Payload{static_cast<std::uint8_t>(Kind::confirmation), {}, encode(Confirmation{5}) + "more", nullptr}}}};
+    const SetState later{{{7, 2}},
+                         {{{7, 1}, Payload{200, {}, "unknown", nullptr}},
+                          {{7, 2},
+                           Payload{static_cast<std::uint8_t>(Kind::confirmation),
+                                   {},
+                                   encode(Confirmation{5}) + bytes_field(900, "more"),
+                                   nullptr}}}};
     ReplicatedSet set(1);
     ASSERT_TRUE(set.merge({}, later));
     EXPECT_EQ(values_of(set), std::set<RevisionId>{5});

@@ -93,6 +93,14 @@ TEST(Handoff, InvalidValuesAreDamage) {
     }
 }
 
+TEST(Handoff, OrdersOfAnotherFormatAreReportedAndTheOverridesStay) {
+    auto handoff = full_handoff();
+    handoff.orders = std::string(8, '\0');
+    const auto read = parse_handoff(print_handoff(handoff, kMachine), kMachine);
+    EXPECT_EQ(read.damage, "line 7 is damaged");
+    EXPECT_TRUE(read.handoff == full_handoff());
+}
+
 TEST(Handoff, TheNewerCopyCounts) {
     auto older = full_handoff();
     older.serial = 6;

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/unit/protobuf.hpp"
+
 namespace lvs::peers {
 namespace {
 
@@ -86,7 +88,20 @@ TEST(PeerMessage, TheLargestReportFits) {
     message.report.name.assign(500, 'n');
     message.report.version.assign(500, 'v');
     message.report.obstacle.assign(500, 'o');
-    message.report.roles.assign(kRolesPerMessage, {1, RouterRole::backup});
+    auto& report = message.report;
+    report.alert.assign(500, 'a');
+    report.config_age = report.config_time = Duration::max();
+    report.servers_up = report.servers_total = report.masters = UINT32_MAX;
+    report.conn_sync = {true, 1, 1, UINT32_MAX};
+    report.unicast = IpAddress::parse("2001:db8::1");
+    report.connections = UINT64_MAX;
+    report.announcing = {Membership::left, std::string(500, 'a'), 1};
+    report.spot_check = SpotCheck{1, std::vector<std::uint32_t>(500), 1, UINT16_MAX};
+    message.ids.resize(500);
+    report.roles.resize(kRolesPerMessage / 2);
+    EXPECT_LE(write(message, kKey).size(), kMaxMessage);
+    report.routers = UINT32_MAX;
+    report.roles.assign(kRolesPerMessage, {1, RouterRole::backup});
     const auto bytes = write(message, kKey);
     EXPECT_LE(bytes.size(), kMaxMessage);
     const auto again = read(bytes, kKey);
@@ -126,16 +141,16 @@ TEST(PeerMessage, EverySizeIsChecked) {
 
 TEST(PeerMessage, AnotherFormatIsToldApart) {
     auto bytes = write(sample(Kind::hello), kKey);
-    bytes[4] = 2;
+    bytes[4] = 1;
     EXPECT_EQ(read(bytes, kKey).error(), Ignored::format);
 }
 
-// A later version adds a field and makes another one longer.
+// A later version adds a field to the body, to the report, and to its spot check.
 TEST(PeerMessage, WhatALaterVersionAddsIsSkipped) {
     const auto message = sample(Kind::report);
     auto bytes = write(message, kKey);
-    const std::vector<std::uint8_t> more{200, 3, 0, 1, 2, 3, 4 /* servers */, 12, 0, 3, 0, 0, 0, 4, 0,
-                                         0,   0, 9, 9, 9, 9};
+    const auto later = number_field(900, 1);
+    const auto more = later + bytes_field(3, later + bytes_field(18, later));
     bytes.insert(bytes.end(), more.begin(), more.end());
     seal(bytes, kKey);
     const auto read_again = read(bytes, kKey);
@@ -145,6 +160,29 @@ TEST(PeerMessage, WhatALaterVersionAddsIsSkipped) {
     kind[5] = 99;
     seal(kind, kKey);
     EXPECT_TRUE(read(kind, kKey)) << "of a kind that this version does not know";
+}
+
+std::expected<Message, Ignored> read_report(const std::string& report) {
+    auto bytes = write(sample(Kind::report), "");
+    bytes.resize(kHeader);
+    std::ranges::copy(bytes_field(3, report), std::back_inserter(bytes));
+    return read(bytes, "");
+}
+
+TEST(PeerMessage, TheReportOfAnOlderVersionLacksFields) {
+    Report expected;
+    expected.name = "lb-b";
+    EXPECT_EQ(read_report(bytes_field(2, "lb-b")).value().report, expected);
+}
+
+TEST(PeerMessage, TheReaderHasItsOwnLimits) {
+    auto bytes = bytes_field(2, std::string(200, '\n'));
+    for (int i = 0; i < 100; ++i)
+        bytes += bytes_field(15, number_field(2, 9));
+    const auto report = read_report(bytes).value().report;
+    EXPECT_EQ(report.name, std::string(72, '?'));
+    EXPECT_EQ(report.roles, std::vector<Role>(kRolesPerMessage));
+    EXPECT_EQ(read_report(number_field(5, UINT64_MAX)).error(), Ignored::malformed) << "a negative age";
 }
 
 TEST(PeerMessage, NamesHaveNoControlCharacters) {
