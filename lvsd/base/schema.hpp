@@ -64,11 +64,6 @@ struct KeySpec {
     std::string_view items = {};    // items: the section of their tables
     // Describes a default that is not a fixed value: "the setting of the service".
     std::string_view otherwise = {};
-    std::string_view former = {};                           // the old name of the key: accepted with a warning
-    std::span<const std::string_view> former_choices = {};  // the old names of `choices`, in their order
-    // Directors compare the setting under its old names, so that an older lvsd finds no difference. False for keys that
-    // were renamed before the first release.
-    bool compare_as_former = true;
     // For keys of checks: the default is the value of the service's key with the same name, if it is in `choices`.
     bool follows_service = false;
     bool may_be_single = false;  // strings: one string can stand for a list with only this item
@@ -77,9 +72,6 @@ struct KeySpec {
     [[nodiscard]] constexpr Audience audience() const {
         const bool is_free_text = (type == ValueType::string || type == ValueType::strings) && choices.empty();
         return is_free_text ? shown_to : Audience::everybody;
-    }
-    [[nodiscard]] constexpr std::string_view compared_name() const {
-        return compare_as_former && !former.empty() ? former : key;
     }
 };
 

@@ -109,7 +109,6 @@ void RouteValues::read(HttpRoute& route) {
     read_hosts("sni", route.match.snis, false);
     read("client", route.match.clients);
     read(route.rules, route.settings, route.action.respond);
-    if (route.action.redirect == "none") route.action.redirect.clear();  // the default of earlier versions
 }
 
 void RouteValues::read(VirtualService& service) {

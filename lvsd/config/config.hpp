@@ -154,8 +154,7 @@ struct KeyChange {
 [[nodiscard]] std::vector<KeyChange> changed_keys(const Config& before, const Config& after, Audience reader);
 // Calls take(object, key, text) for every setting that should be the same on all directors of a cluster and is not the
 // default: ("service www", "scheduler", "\"mh\""). It also calls take() once with an empty key for each named object.
-// The settings of a server have its service as `object`. `key` points to a literal. Renamed keys
-// and values have their old names here (KeySpec::compare_as_former).
+// The settings of a server have its service as `object`. `key` points to a literal.
 using TakeSetting = std::function<void(std::string_view object, std::string_view key, std::string_view text)>;
 void each_shared_setting(const Config& config, std::span<const KindSpec> kinds, const TakeSetting& take);
 [[nodiscard]] Changes diff(const Config& before, const Config& after);

@@ -200,7 +200,6 @@ std::string entry(const KeySpec& key) {
     auto out = fmt::format(".TP\n.B {}\n{}\n.br\n{}\n", roff(key.key), roff(key.doc), roff(sentence(expectation(key))));
     out += default_of(key) + "\n";
     if (key.audience() != Audience::everybody) out += "Secret.\n";
-    if (!key.former.empty()) out += fmt::format("Former name: {}.\n", roff(key.former));
     if (!key.example.empty()) out += fmt::format(".br\nExample: {} = {}\n", roff(key.key), roff(key.example));
     return out;
 }

@@ -1,71 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Accepts the old names of keys and their values (KeySpec::former), and parses the host names of servers.
+// Parses the host names of servers.
 #include <fmt/core.h>
-
-#include <algorithm>
 
 #include "lvsd/config/value.hpp"
 
 namespace lvs::config {
-namespace {
-
-void rename_key(Entry& entry, const Table& table, const KeySpec& key, Report& report) {
-    if (find(table, key.key) != nullptr)
-        report.add(entry.place, fmt::format("`{}` is the former name of `{}`, and both are set; remove `{}`", entry.key,
-                                            key.key, entry.key));
-    else
-        report.warn(entry.place, fmt::format("`{}` is called `{}` now; rename it", entry.key, key.key));
-    entry.key = key.key;  // after the error, too: that avoids a second one about an unknown key
-}
-
-void rename_choice(Value& value, const KeySpec& key, Report& report) {
-    auto* text = std::get_if<std::string>(&value.data);
-    for (std::size_t i = 0; text != nullptr && i < key.former_choices.size(); ++i) {
-        if (*text != key.former_choices[i] || *text == key.choices[i]) continue;
-        report.warn(value.place,
-                    fmt::format(R"("{}" of `{}` is called "{}" now; rename it)", *text, key.key, key.choices[i]));
-        *text = key.choices[i];
-        return;
-    }
-}
-
-void rename_keys(Value& value, const Members& members, Report& report) {
-    auto* table = std::get_if<Table>(&value.data);
-    if (table == nullptr) return;
-    for (const auto& key : members.keys()) {
-        if (key.former.empty()) continue;
-        for (auto& entry : *table) {
-            if (entry.key == key.former) rename_key(entry, *table, key, report);
-            if (entry.key == key.key) rename_choice(entry.value, key, report);
-        }
-    }
-}
-
-void rename_in_service(Value& service, Report& report) {
-    auto* table = std::get_if<Table>(&service.data);
-    if (table == nullptr) return;
-    rename_keys(service, model::service_members(), report);
-    for (auto& entry : *table)
-        if (auto* routes = entry.key == "routes" ? std::get_if<List>(&entry.value.data) : nullptr)
-            for (auto& route : *routes)
-                rename_keys(route, model::http_route_members(), report);
-}
-
-}  // namespace
-
-void use_present_names(Value& file, Report& report) {
-    for (auto& section : std::get<Table>(file.data)) {
-        auto* named = std::get_if<Table>(&section.value.data);
-        if (named == nullptr) continue;
-        if (section.key == "global") rename_keys(section.value, model::global_members(), report);
-        if (section.key == "service_defaults") rename_in_service(section.value, report);
-        for (auto& each : *named) {
-            if (section.key == "virtual_router") rename_keys(each.value, model::router_members(), report);
-            if (section.key == "virtual_service") rename_in_service(each.value, report);
-        }
-    }
-}
 
 std::optional<HostName> parse_host_name(std::string_view text) {
     constexpr std::size_t kLongest = 253;  // RFC 1035 3.1

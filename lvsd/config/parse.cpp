@@ -107,8 +107,6 @@ void check_other(const OtherDirector& other, Draft& own, std::span<const KindSpe
 
 Loaded conclude(std::vector<Value> files, std::span<const KindSpec> kinds, const ReadFile& read_file,
                 std::string_view director, Report& report) {
-    for (auto& file : files)
-        use_present_names(file, report);
     auto whole = expand(std::move(files), report);
     auto named = named_directors(whole);
     const auto others = choose_director(whole, director, report);

@@ -60,13 +60,6 @@ using Settings = std::vector<std::pair<std::string_view, std::string>>;  // keys
 // The printed value of a key without a member; empty: the key is left out.
 using Plain = std::function<std::string(std::string_view key)>;
 
-// A value as the directors compare it: see KeySpec::compare_as_former.
-std::string compared_text(const KeySpec& key, const ParamValue& value) {
-    for (std::size_t i = 0; key.compare_as_former && i < key.former_choices.size(); ++i)
-        if (std::get<std::string>(value) == key.choices[i]) return toml_text(key.former_choices[i]);
-    return std::visit(ValuePrinter{}, value);
-}
-
 // `is_shared`: as the directors compare them, so without local settings.
 Settings values_of(const Members& members, const void* object, const void* defaults, const Plain& plain,
                    Style style = Style::full, bool is_shared = false) {
@@ -86,8 +79,6 @@ Settings values_of(const Members& members, const void* object, const void* defau
         const auto* list = key.may_be_single ? std::get_if<std::vector<std::string>>(&*value) : nullptr;
         if (list != nullptr && list->size() == 1)
             out.emplace_back(key.key, toml_text(list->front()));
-        else if (is_shared)
-            out.emplace_back(key.compared_name(), compared_text(key, *value));
         else
             out.emplace_back(key.key, std::visit(ValuePrinter{}, *value));
     }
@@ -110,7 +101,7 @@ void each_shared(std::string_view name, const Members& members, const void* obje
         }
         if (access.matters != nullptr && !access.matters(object)) continue;
         const auto value = access.get(object);
-        if (value && value != access.get(defaults)) take(name, key.compared_name(), compared_text(key, *value));
+        if (value && value != access.get(defaults)) take(name, key.key, std::visit(ValuePrinter{}, *value));
     }
 }
 

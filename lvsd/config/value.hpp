@@ -317,8 +317,6 @@ using ForeignWord = std::pair<std::string_view, std::string_view>;  // theirs, o
 [[nodiscard]] std::string translate(std::string_view word);
 // The same for a value of a key with these choices: ", did you mean "nat"?" for "masq". Otherwise as suggest().
 [[nodiscard]] std::string suggest_value(std::string_view word, std::span<const std::string_view> choices);
-// Replaces old names of keys and values (KeySpec::former) with the current ones, and warns.
-void use_present_names(Value& file, Report& report);
 // Merges the files into one value, and puts templates, groups and defaults into the servers and services that use them.
 // The main file comes first.
 [[nodiscard]] Value expand(std::vector<Value> files, Report& report);

@@ -330,7 +330,6 @@ constexpr std::array kChange{
     CommandRow{"release", "end `hold` or `failover`", make_command<Release>},
     CommandRow{"leave", "with BGP: move the traffic to the other directors, then withdraw", make_command<Leave>},
     CommandRow{"return", "end `leave`", make_command<Join>},
-    CommandRow{"join", "", make_command<Join>},
     CommandRow{"weight", "set the weight of a server in place of the configured one", make_command<SetWeight>},
     CommandRow{"server", "add or remove a server without changing the configuration file", nullptr},
     CommandRow{"server add", "add a server to a service without changing the configuration file",

@@ -42,8 +42,8 @@ public:
 };
 
 struct CommandRow {
-    std::string_view name;     // "status"; "config check": a command in a group, which may be an earlier command
-    std::string_view summary;  // empty: a former name, which --help does not list
+    std::string_view name;  // "status"; "config check": a command in a group, which may be an earlier command
+    std::string_view summary;
     std::unique_ptr<Command> (*make)();  // null: a group that is no command itself
 };
 

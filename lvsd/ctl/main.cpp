@@ -75,7 +75,6 @@ void declare_commands(Frame& frame) {
     for (const auto table : kTables)
         for (const auto& row : table()) {
             auto* app = place_of(frame, std::string(row.name))->description(std::string(row.summary));
-            if (row.summary.empty()) app->group("");
             if (row.make == nullptr) {
                 app->require_subcommand(1);
                 continue;

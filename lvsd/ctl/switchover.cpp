@@ -119,8 +119,7 @@ private:
 
 constexpr std::array kSwitchover{
     CommandRow{"switchover", "a planned failover: check the other director first, and wait until it is master",
-               make_command<Switchover>},
-    CommandRow{"hand-over", "", make_command<Switchover>}};
+               make_command<Switchover>}};
 
 }  // namespace
 

@@ -2,7 +2,7 @@
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 lvs_apart(items.cpp)  # the other files must not see the templates of lvsd/cluster/schema.hpp
 lvs_library(lvs_director certificates.cpp commands.cpp derive.cpp director.cpp full_nat.cpp handoff.cpp host_names.cpp items.cpp
-    named_checks.cpp old_handoff.cpp phases.cpp proxy/outliers.cpp proxy/proxied_services.cpp reload.cpp replies.cpp self_check.cpp
+    named_checks.cpp phases.cpp proxy/outliers.cpp proxy/proxied_services.cpp reload.cpp replies.cpp self_check.cpp
     address_conflicts.cpp choices.cpp closing.cpp cluster.cpp cluster_commands.cpp rollouts.cpp server_orders.cpp
     tls/acme_orders.cpp tls/derive.cpp tls/shared_files.cpp tls/ticket_keys.cpp tls/tls.cpp
     status/check_command.cpp status/failed_clients.cpp

@@ -19,7 +19,7 @@
 // routers, leave and join).
 // cluster.cpp, cluster_commands.cpp, rollouts.cpp, server_orders.cpp and items.cpp connect it with lvsd/cluster.
 // choices.cpp agrees with the other directors on `select = "one"`, and closing.cpp ends the sessions of removed servers.
-// handoff.cpp and old_handoff.cpp have the durable state. host_names.cpp, certificates.cpp, self_check.cpp,
+// handoff.cpp has the durable state. host_names.cpp, certificates.cpp, self_check.cpp,
 // address_conflicts.cpp, full_nat.cpp, named_checks.cpp and replies.cpp each have one smaller part. proxy/ derives the routes
 // of lvsd-proxy and judges their servers. status/ makes the events and the snapshot. tls/ has the certificates and ticket keys
 // that the directors share.

@@ -95,12 +95,28 @@ private:
                 out_.routers.push_back({std::move(name), {}});
             out_.routers.back().keys.push_back(std::move(election));
         }
-        return !has("override") ||
-               add_override(out_,
-                            {get("service"), get("server"), get("host"), get("override"), get("reason"),
-                             get<std::int64_t>("weight"), get<std::int64_t>("expires_us"),
-                             get<std::int64_t>("deadline_us"), has("order") ? get<std::uint64_t>("order") : 0},
-                            machine_);
+        return !has("override") || read_override();
+    }
+
+    // Its times are microseconds since 1970; 0: never.
+    bool read_override() {
+        const auto kind = get("override"), reason = get("reason"), host = get("host");
+        const auto expires = get<std::int64_t>("expires_us"), deadline = get<std::int64_t>("deadline_us");
+        const auto order = get<std::uint64_t>("order");
+        const auto weight = Weight::make(get<std::int64_t>("weight")).value();
+        const auto* mode = std::ranges::find(kModes, kind, [](auto each) { return engine::to_string(each); });
+        if (mode == kModes.end() && kind != "weight") return false;
+        if (std::min(expires, deadline) < 0 || std::max(expires, deadline) > kLatest) return false;
+        const auto time = [this](std::int64_t us) {
+            return us == 0 ? std::nullopt : std::optional(Time(Duration(us * 1000 - machine_.wall_offset_ns)));
+        };
+        auto& entry = out_.overrides[{get("service"), parse_endpoint(get("server")).value()}];
+        entry.host = host;
+        if (mode == kModes.end())
+            entry.weight = {weight, reason, time(expires), order};
+        else
+            entry.admin = {*mode, reason, time(expires), time(deadline), order};
+        return true;
     }
 
     bool read_orders() {
@@ -180,26 +196,6 @@ json::object record_of(const model::HostKey& key, const model::HostRecord& recor
 
 }  // namespace
 
-bool add_override(Handoff& out, const OverrideRecord& record, const Machine& machine) {
-    const auto address = parse_endpoint(record.server);
-    const auto weight = Weight::make(record.weight);
-    const auto* mode = std::ranges::find(kModes, record.kind, [](auto each) { return engine::to_string(each); });
-    if (!address || !weight || (mode == kModes.end() && record.kind != "weight") ||
-        std::min(record.expires_us, record.deadline_us) < 0 ||
-        std::max(record.expires_us, record.deadline_us) > kLatest)
-        return false;
-    const auto time = [&machine](std::int64_t us) {
-        return us == 0 ? std::nullopt : std::optional(Time(Duration(us * 1000 - machine.wall_offset_ns)));
-    };
-    auto& entry = out.overrides[{record.service, *address}];
-    entry.host = record.host;
-    if (mode == kModes.end())
-        entry.weight = {*weight, record.reason, time(record.expires_us), record.order};
-    else
-        entry.admin = {*mode, record.reason, time(record.expires_us), time(record.deadline_us), record.order};
-    return true;
-}
-
 // The operator's commands come first: a file that is cut short then loses them last.
 std::string print_handoff(const Handoff& handoff, const Machine& machine) {
     std::string out;
@@ -278,16 +274,13 @@ Recovered parse_handoff(std::string_view text, const Machine& machine) {
 }
 
 Recovered recover(const Copies& copies, const Machine& machine) {
-    // This version removes the old files. If they exist, the last lvsd had the old version.
-    auto out = copies.old_overrides || copies.old_owned ? parse_old_files(copies, machine)
-               : copies.file                            ? parse_handoff(*copies.file, machine)
-                                                        : Recovered{.handoff = {}, .damage = {}, .is_stored = true};
+    auto out =
+        copies.file ? parse_handoff(*copies.file, machine) : Recovered{.handoff = {}, .damage = {}, .is_stored = true};
     if (auto spare = parse_handoff(copies.spare.value_or(""), machine).handoff; spare.serial > out.handoff.serial) {
         out.handoff = std::move(spare);
         out.is_stored = false;
     }
     out.handoff.hosts.clear();
-    parse_old_comments(copies.old_comments, out.handoff);
     if (!copies.warden) return out;
     auto wardens = parse_handoff(*copies.warden, machine).handoff;
     out.handoff.hosts = wardens.hosts;

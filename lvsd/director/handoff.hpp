@@ -74,20 +74,7 @@ struct Recovered {
 // The copies that a new lvsd finds. Absent: there is none.
 struct Copies {
     std::optional<std::string> file, spare, warden;
-    // lvsd 0.1.0 kept its state in two files and in comments of the warden's routers (old_handoff.cpp).
-    std::optional<std::string> old_overrides, old_owned;
-    std::string old_comments;
 };
 [[nodiscard]] Recovered recover(const Copies& copies, const Machine& machine);
-[[nodiscard]] Recovered parse_old_files(const Copies& copies, const Machine& machine);
-void parse_old_comments(std::string_view text, Handoff& out);
-
-// One override as both formats have it. Times are microseconds since 1970; 0: never.
-struct OverrideRecord {
-    std::string service, server, host, kind, reason;  // kind: "weight", or an engine::Admin
-    std::int64_t weight = 0, expires_us = 0, deadline_us = 0;
-    std::uint64_t order = 0;
-};
-[[nodiscard]] bool add_override(Handoff& out, const OverrideRecord& record, const Machine& machine);  // false: invalid
 
 }  // namespace lvs::director

@@ -185,8 +185,7 @@ constexpr std::array kService{
              "server at once. With `true`, a server that refuses a connection or cannot be reached gets no new "
              "connections until a check has passed, unless no other server is up. If that would move persistent "
              "clients or UDP flows, one run of a check must fail first.",
-         .example = "true",
-         .former = "passive"}),
+         .example = "true"}),
     member<&VirtualService::fast_path>(
         {.key = "fast_path",
          .doc =

@@ -276,8 +276,6 @@ template <class S, const auto& Rows>
 [[nodiscard]] const Members& route_members();
 [[nodiscard]] const Members& rule_members();
 [[nodiscard]] const Members& track_members();
-// The present name of a key of [global] or of a service that directors compare under its former name; else `key`.
-[[nodiscard]] std::string_view present_name(std::string_view key);
 
 inline constexpr std::string_view kNameChars = "A-Za-z0-9._-";
 inline constexpr std::string_view kInterfaceChars = "A-Za-z0-9._@+-";

@@ -64,23 +64,18 @@ constexpr std::array kGlobal{
          .doc = "lvsd refuses a reload that removes more than this percentage of the servers or of a master's virtual "
                 "addresses, and more than three. It also refuses the other losses that lvsctl(1) lists, such as the "
                 "last server of a service. `lvsctl apply --force` overrides that. With 100 lvsd refuses none.",
-         .example = "20",
-         .former = "guard"}),
+         .example = "20"}),
     member<&Global::garp_rate>({.key = "garp_rate",
                                 .min = 1,
                                 .max = 10'000'000,
                                 .doc = "The maximum number of gratuitous ARP packets and unsolicited neighbour "
                                        "advertisements per second and interface.",
-                                .example = "20000",
-                                .former = "announce_rate",
-                                .compare_as_former = false}),
+                                .example = "20000"}),
     member<&Global::garp_burst>({.key = "garp_burst",
                                  .min = 1,
                                  .max = 1'000'000,
                                  .doc = "The maximum number of such packets in one burst.",
-                                 .example = "500",
-                                 .former = "announce_burst",
-                                 .compare_as_former = false}),
+                                 .example = "500"}),
     member<&Global::track_self_check>(
         {.key = "track_self_check",
          .doc = "Whether another director takes over while this one cannot balance traffic: IPVS is missing or refuses "
@@ -88,8 +83,7 @@ constexpr std::array kGlobal{
                 "run, or lvsd-proxy cannot listen, has no usable certificate for a service or does not keep running. "
                 "The priority of the virtual routers is then below 10, unless it is 255. If no director can, one of "
                 "them still has the addresses. Without virtual services this has no effect.",
-         .example = "false",
-         .former = "yield_if_unable"}),
+         .example = "false"}),
     member<&Global::expire_nodest_conn>(
         {.key = "expire_nodest_conn",
          .doc = "Controls new connections from a client port whose earlier connection went to a removed server or to "

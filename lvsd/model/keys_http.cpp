@@ -11,8 +11,6 @@ constexpr Member of_proxy(KeySpec key) {
     return brief(member<&VirtualService::proxy, Setting>(key));
 }
 
-constexpr std::array<std::string_view, 3> kFormerLateBinding{"auto", "once", "proxy"};
-
 constexpr std::array kProxy{
     brief(member<&VirtualService::certificates>(
         {.key = "certificates",
@@ -68,9 +66,7 @@ constexpr std::array kProxy{
                 "lvsd uses late binding only if the routes have `sni` and the module is loaded, and takes full NAT "
                 "unless the director seems to "
                 "be the gateway of the servers.",
-         .example = R"("on")",
-         .former = "decide",
-         .former_choices = kFormerLateBinding})),
+         .example = R"("on")"})),
     of_proxy<&ProxySettings::access_log>({.key = "access_log",
                                           .doc = "Only with `routes` or `forward = \"proxy\"`: one line in the log for "
                                                  "each request or passed connection, as `text` or `json`.",
@@ -161,8 +157,7 @@ constexpr std::array kProxy{
          .doc =
              "Only with `routes` or `forward = \"proxy\"`: how long a client may take to send all headers of a "
              "request, or the first message of TLS. Without `routes` it limits the TLS handshake and the PROXY header.",
-         .example = R"("10s")",
-         .former = "head_timeout"}),
+         .example = R"("10s")"}),
     of_proxy<&ProxySettings::idle_timeout>(
         {.key = "idle_timeout",
          .min = kSecond,
@@ -179,8 +174,7 @@ constexpr std::array kProxy{
          .max = kDay,
          .doc = "Only with `routes` or `forward = \"proxy\"`: the connect timeout. If a server does not accept the "
                 "connection within this time, the request or connection goes to another server.",
-         .example = R"("1s")",
-         .former = "server_timeout"}),
+         .example = R"("1s")"}),
     of_proxy<&ProxySettings::queue_timeout>(
         {.key = "queue_timeout",
          .min = kSecond,

@@ -42,11 +42,4 @@ Members::Members(std::span<const Member> rows, const void* defaults) : defaults_
     }
 }
 
-std::string_view present_name(std::string_view key) {
-    for (const auto* members : {&global_members(), &service_members()})
-        for (const auto& each : members->keys())
-            if (each.compared_name() == key) return each.key;
-    return key;
-}
-
 }  // namespace lvs::model

@@ -151,8 +151,7 @@ constexpr std::array kMatchRows{
              "--webroot` writes it. `path` must end with a slash. lvsd serves up to 256 files directly below it. "
              "Each must be readable by everybody and have at most 4096 bytes, and no part of its path may be a "
              "symbolic link.",
-         .example = R"("/var/lib/acme")",
-         .former = "folder"}),
+         .example = R"("/var/lib/acme")"}),
     of_action<&RouteAction::strips_prefix>(
         {.key = "strip_prefix",
          .doc = "The servers get the path without the part that has matched: with `path = \"/api/\"`, \"/api/x\" "

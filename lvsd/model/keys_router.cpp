@@ -160,9 +160,7 @@ constexpr std::array kRouter{
          .max = 8,
          .doc = "A new master announces its addresses to the neighbours at once, and again after each of these times. "
                 "They must be in ascending order.",
-         .example = R"(["100ms", "1s"])",
-         .former = "announce_repeat",
-         .compare_as_former = false}),
+         .example = R"(["100ms", "1s"])"}),
     member<&VirtualRouter::garp_refresh>(
         {.key = "garp_refresh",
          .min = 0,
@@ -170,9 +168,7 @@ constexpr std::array kRouter{
          .doc = "How often a master repeats these announcements. \"0s\" means never. This corrects neighbours that "
                 "learned the MAC address of another master while the network was split. When a master receives adverts "
                 "of another master, it does not wait for this time.",
-         .example = R"("10m")",
-         .former = "announce_refresh",
-         .compare_as_former = false}),
+         .example = R"("10m")"}),
     member<&VirtualRouter::virtual_mac>(
         {.key = "virtual_mac",
          .doc = "Whether the virtual addresses have a virtual MAC address, 00:00:5e:00:01:VRID for IPv4 and "

@@ -75,10 +75,9 @@ SpotCheckResult result_of(const SpotCheck& own, const std::vector<Member>& other
         if (other.state != PeerState::present || said.routers == 0 || !said.obstacle.empty()) continue;
         if (!said.conn_sync.is_on) return {unsynchronised, said.name};
         out.kind = complete;
-        if (!said.spot_check) continue;
-        if (said.spot_check->answers != own.asks) return {waiting, said.name};
+        if (said.spot_check.answers != own.asks) return {waiting, said.name};
         for (std::size_t i = 0; i < own.samples.size(); ++i)
-            if ((said.spot_check->missing >> i & 1) != 0) out.missing.push_back(own.samples[i]);
+            if ((said.spot_check.missing >> i & 1) != 0) out.missing.push_back(own.samples[i]);
         if (!out.missing.empty()) return {missing, said.name, out.missing};
     }
     return out;
@@ -88,9 +87,9 @@ const SpotCheck* next_question(const SpotCheck& own, const std::vector<Member>& 
     const SpotCheck* out = nullptr;
     for (const auto& other : others) {
         const auto& theirs = other.last_report.spot_check;
-        if (other.state != PeerState::present || !theirs || theirs->asks == 0) continue;
-        if (theirs->asks == own.answers) return nullptr;
-        out = &*theirs;
+        if (other.state != PeerState::present || theirs.asks == 0) continue;
+        if (theirs.asks == own.answers) return nullptr;
+        out = &theirs;
     }
     return out;
 }

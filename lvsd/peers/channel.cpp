@@ -23,17 +23,6 @@ void add_once(std::vector<T>& list, const T& item, std::size_t most) {
     if (list.size() < most && std::ranges::find(list, item) == list.end()) list.push_back(item);
 }
 
-// The ids of the addresses in Announcing::addresses.
-std::vector<std::uint64_t> announced_ids(std::string_view text) {
-    std::vector<std::uint64_t> out;
-    while (!text.empty()) {
-        const auto word = text.substr(0, text.find_first_of(", "));
-        if (const auto address = IpAddress::parse(word)) out.push_back(announced_id(*address));
-        text.remove_prefix(std::min(word.size() + 1, text.size()));
-    }
-    return out;
-}
-
 // A reinstalled director gets a second entry if it appears before its first one counts as gone. This removes the first.
 void remove_replaced(std::vector<Known>& all, Time now, Effects& out) {
     const auto replaced = std::ranges::find_if(all, [&](const Known& old) {
@@ -203,11 +192,10 @@ std::uint64_t Channel::common_id(const Arrival& arrival, const Message& message)
     return 0;
 }
 
-// The roles and the announced addresses count, too: an earlier version sends no ids.
+// The roles count, too: a message has room for only a few ids.
 bool Channel::is_of_cluster(const Arrival& arrival, const Message& message) const {
     const auto is_ours = [this](std::uint64_t id) { return std::ranges::binary_search(settings_.ids, id); };
-    return common_id(arrival, message) != 0 || std::ranges::any_of(message.report.roles, is_ours, &Role::router) ||
-           std::ranges::any_of(announced_ids(message.report.announcing.addresses), is_ours);
+    return common_id(arrival, message) != 0 || std::ranges::any_of(message.report.roles, is_ours, &Role::router);
 }
 
 bool Channel::is_expected(const IpAddress& sender) const {
@@ -408,8 +396,8 @@ void Channel::compare(Time now, Known& with, Effects& out) {
 
 void Channel::on_answer(Time now, const Message& message, Known& from, Effects& out) {
     if (!from.is_searching || !digest_ || message.branch != from.branch) return;
-    // The answer can describe a configuration that no report has announced yet. An earlier version sends no hash.
-    if (message.report.config != 0 && message.report.config != from.theirs) return;
+    // The answer can describe a configuration that no report has announced yet.
+    if (message.report.config != from.theirs) return;
     const auto next = digest_->compare(from.branch, message.sums);
     if (const auto* branch = std::get_if<Branch>(&next)) {
         from.branch = *branch;

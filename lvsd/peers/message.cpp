@@ -87,7 +87,7 @@ void limit(Report& report) {
     limit_text(report.obstacle, kMaxObstacle);
     limit_text(report.alert, kMaxAlert);
     limit_size(report.roles, kRolesPerMessage);
-    if (report.spot_check) limit_size(report.spot_check->samples, kMaxSamples);
+    limit_size(report.spot_check.samples, kMaxSamples);
     for (auto& each : report.roles)
         if (each.role > RouterRole::master) each.role = RouterRole::unable;
     if (!report.conn_sync.is_on) {

@@ -55,7 +55,7 @@ struct Message {
     std::uint64_t nonce = 0;
     bool hears = false;  // in a report: the sender hears the receiver on this way
     Report report;       // in a report; holds at most kRolesPerMessage of the director's roles
-    // In a hello or a report: at most kIdsPerMessage of Settings::ids. An earlier version sends none.
+    // In a hello or a report: at most kIdsPerMessage of Settings::ids.
     std::vector<std::uint64_t> ids;
     Branch branch;
     Sums sums;

@@ -149,7 +149,7 @@ struct Report {            // the state that a director sends to the others
     std::uint64_t connections = 0;       // active connections
     std::vector<Role> roles;
     Announcing announcing{};
-    std::optional<SpotCheck> spot_check{};  // absent: its version has none
+    SpotCheck spot_check{};
     // True if this director holds connections that a starting director must get.
     [[nodiscard]] bool has_connections() const { return masters != 0 || announcing.membership > Membership::starting; }
     friend bool operator==(const Report&, const Report&) = default;

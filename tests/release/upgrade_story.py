@@ -32,9 +32,9 @@ HOSTS = {"d1": 2, "d2": 3}
 COMMANDS = ("10.77.0.2", 7000)
 IPVS_ENDS, ROUTE_END = [f"{DR_VIP}:80", f"{NAT_VIP}:80"], f"{DR_VIP}:8080"
 PATIENCE_S = 180
-# The file has the former names of keys. Under emulation a restart takes longer than the default lease.
+# Under emulation a restart takes longer than the default lease.
 CONFIG = f"""
-global = {{ restart_lease = "60s", guard = 60, yield_if_unable = true }}
+global = {{ restart_lease = "60s", max_removed_percent = 60, track_self_check = true }}
 cluster.key_file = "/etc/lvsd/cluster.key"
 [virtual_router.web]
 interface = "eth0"
@@ -49,7 +49,7 @@ servers = ["10.77.0.11", "10.77.0.12"]
 check = {{ kind = "http", interval = "5s", timeout = "4s" }}
 [virtual_service.nat]
 address = "{NAT_VIP}:80"
-passive = true
+passive_check = true
 servers = ["10.78.0.13", "10.78.0.14"]
 check = {{ kind = "tcp", interval = "5s", timeout = "4s" }}
 [virtual_service.long-dr]
@@ -61,8 +61,8 @@ address = "{NAT_VIP}:{streams.PORT}"
 servers = ["10.78.0.13", "10.78.0.14"]
 [virtual_service.site]
 address = "{ROUTE_END}"
-server_timeout = "10s"
-head_timeout = "30s"
+connect_timeout = "10s"
+header_timeout = "30s"
 routes = [{{ path = "/", servers = ["10.78.0.13:80", "10.78.0.14:80"] }}]
 check = {{ kind = "http", interval = "5s", timeout = "4s" }}
 """
@@ -213,7 +213,7 @@ class Story:
     def fail_over_and_back(self) -> None:
         for _ in range(2):
             with self.step(f"{self.master.name} hands over", moves=True):
-                self.master.sh("lvsctl hand-over")
+                self.master.sh("lvsctl switchover")
 
     def play(self) -> None:
         self.upgrade(self.d2)

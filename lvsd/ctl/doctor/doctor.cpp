@@ -125,9 +125,7 @@ private:
                                            name, peer.name),
                                fmt::format("UDP from {} arrives on {}, but no advert does", to_string(path.address),
                                            path.interface),
-                               fmt::format("timeout 5 tcpdump -ni {} vrrp  # on both; an older lvsd needs `peers` in "
-                                           "[virtual_router.{}] where multicast is dropped",
-                                           path.interface, router.name));
+                               fmt::format("timeout 5 tcpdump -ni {} vrrp  # on both", path.interface));
     }
 
     // lvsd repeats the event every ten minutes while the conflict lasts.

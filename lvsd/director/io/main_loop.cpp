@@ -166,7 +166,7 @@ Start MainLoop::recover_start(config::Loaded loaded) {
     if (const auto finished = cluster::finish_install(options_.config_path, options_.state_dir); !finished)
         log(Level::error, ev::start, "the files of the last apply are incomplete: " + to_string(finished.error()));
     Copies copies;
-    std::tie(copies.old_comments, copies.warden) = former_.take_texts();
+    copies.warden = former_.take_state();
     Start out{.config_path = options_.config_path,
               .config = read_named_files(std::move(loaded), places()),
               .former = state_file_.recover_with(std::move(copies)),

@@ -76,7 +76,7 @@ std::string words_of(const peers::Difference& difference, const std::string& own
     const auto& [object, key] = difference.setting;
     constexpr std::string_view kService = "service ";
     if (!key.empty())
-        return fmt::format("{} of {} differs", model::present_name(key),
+        return fmt::format("{} of {} differs", key,
                            object.starts_with(kService) ? object.substr(kService.size()) : object);
     return fmt::format("{} is only at {}", object, difference.where == peers::Difference::Where::here ? own : other);
 }

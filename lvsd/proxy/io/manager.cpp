@@ -126,10 +126,7 @@ void ProxyManager::adopt(Fd descriptor) {
         return;
     }
     struct stat about {};
-    if (::fstat(descriptor.get(), &about) != 0 || about.st_size > std::int64_t{sizeof(SharedMemory)}) return;
-    const bool has_slots =
-        about.st_size >= std::int64_t{offsetof(SharedMemory, rates)};  // that of an older lvsd is shorter
-    if (!has_slots || ::ftruncate(descriptor.get(), sizeof(SharedMemory)) != 0) return;
+    if (::fstat(descriptor.get(), &about) != 0 || about.st_size != std::int64_t{sizeof(SharedMemory)}) return;
     auto memory = map_memory(descriptor.get());
     if (!memory || memory->format != SharedMemory::kFormat) return;
     memory_ = std::move(memory);

@@ -92,13 +92,10 @@ Result<void> HandoffStore::open(const std::string& private_socket) {
     auto handoff = call ? fetch_handoff(call->link) : Descriptors{};
     if (!handoff.empty()) former_ = std::move(call->link);
     handoff.resize(std::max<std::size_t>(handoff.size(), kFirstListener));
-    if (auto first = SharedTable<FirstRole>::open(copy_of(handoff[kRoles])); first && !first->records().empty())
-        first_roles_ = *std::move(first);
     auto roles = vrrp::Roles::open(std::move(handoff[kRoles]));
     auto results = copy_results(std::move(handoff[kResults]));
     if (!roles || !results) return std::unexpected(roles ? results.error() : roles.error());
     roles_ = *std::move(roles);
-    copy_first_roles();
     results_ = *std::move(results);
     control_socket_ = std::move(handoff[kControlSocket]);
     if (control_socket_) (void)::fcntl(control_socket_.get(), F_SETOWN, ::getpid());  // for has_later_lvsd()
@@ -107,11 +104,11 @@ Result<void> HandoffStore::open(const std::string& private_socket) {
     return {};
 }
 
-std::pair<std::string, std::optional<std::string>> HandoffStore::take_texts() {
+std::optional<std::string> HandoffStore::take_state() {
     const auto text = std::exchange(text_, {});
     const auto end = text.find(kStateFollows);
-    if (end == std::string::npos) return {text, std::nullopt};
-    return {text.substr(0, end), text.substr(end + kStateFollows.size())};
+    if (end == std::string::npos) return std::nullopt;
+    return text.substr(end + kStateFollows.size());
 }
 
 bool HandoffStore::was_master(const model::VirtualRouter& router, Family family) const {
@@ -120,15 +117,8 @@ bool HandoffStore::was_master(const model::VirtualRouter& router, Family family)
     return found != records.end() && found->role.state == vrrp::State::master;
 }
 
-void HandoffStore::copy_first_roles() {
-    for (std::size_t i = 0; first_roles_ && i < first_roles_->records().size(); ++i)
-        std::memcpy(static_cast<void*>(roles_->at(i)), &first_roles_->records()[i], sizeof(FirstRole));
-}
-
 void HandoffStore::take_over() {
     send_to_warden(resumes() ? kYield : kEndLease);
-    copy_first_roles();
-    first_roles_.reset();
 }
 
 // The warden answers by closing the link.

@@ -45,13 +45,6 @@ void send_handoff(const Descriptors& handoff, const std::function<void(std::uint
 // Whether a running lvsd other than `parent` has taken this handoff, from any warden.
 [[nodiscard]] bool has_later_lvsd(const Descriptors& handoff, pid_t parent);
 
-// vrrp::SavedRole before it had `unicast`. An upgrade from that version must resume the roles, too.
-struct FirstRole {
-    static constexpr std::uint64_t kFormat = 1;
-    static constexpr std::size_t kCapacity = vrrp::SavedRole::kCapacity;
-    std::array<std::uint64_t, offsetof(vrrp::SavedRole, unicast) / sizeof(std::uint64_t)> words;
-};
-
 class HandoffStore {
 public:
     // Takes the handoff of the former lvsd, if a warden has one. Otherwise it begins a new one.
@@ -66,8 +59,7 @@ public:
     [[nodiscard]] vrrp::Roles& roles() { return *roles_; }
     [[nodiscard]] checkers::Results& results() { return *results_; }
     [[nodiscard]] std::vector<Fd> take_listeners() { return std::exchange(listeners_, {}); }
-    // The routers as TOML, and the director's state. An older lvsd gives no state.
-    [[nodiscard]] std::pair<std::string, std::optional<std::string>> take_texts();
+    [[nodiscard]] std::optional<std::string> take_state();  // the director's; absent: no warden has given one
 
     // For our own warden.
     [[nodiscard]] Result<Descriptors> make_handoff(const model::Config& config, const std::map<Endpoint, Fd>& listeners,
@@ -75,12 +67,10 @@ public:
 
 private:
     void send_to_warden(std::uint8_t message);
-    void copy_first_roles();
 
     std::string private_socket_;
     Fd former_, control_socket_;
     std::optional<vrrp::Roles> roles_;
-    std::optional<SharedTable<FirstRole>> first_roles_;  // the former warden writes them until it yields
     std::optional<checkers::Results> results_;
     std::vector<Fd> listeners_;
     std::string text_;

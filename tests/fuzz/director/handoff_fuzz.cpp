@@ -9,9 +9,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     using namespace lvs::director;
     const Machine machine{"boot", 1'700'000'000'000'000'000};
     const std::string text(reinterpret_cast<const char*>(data), size);
-    (void)recover(
-        {.file = {}, .spare = text, .warden = {}, .old_overrides = text, .old_owned = text, .old_comments = text},
-        machine);
+    (void)recover({.file = {}, .spare = text, .warden = {}}, machine);
     const auto written = print_handoff(parse_handoff(text, machine).handoff, machine);
     const auto again = parse_handoff(written, machine);
     LVS_ASSERT(again.damage.empty());

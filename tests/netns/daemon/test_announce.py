@@ -298,4 +298,4 @@ def test_traffic_that_stays_does_not_hold_a_director(cluster):
     assert signals(d1.node) == {}
     d1.accept(WEB.replace('announce = "all"\n', ""))
     assert "no `table` in [announce]" in lvsctl(d1, "leave").stderr
-    assert lvsctl(d1, "join").returncode == 0, "the order can still be taken back"
+    assert lvsctl(d1, "return").returncode == 0, "the order can still be taken back"

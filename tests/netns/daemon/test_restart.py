@@ -103,14 +103,12 @@ def test_the_priority_stays_until_the_trackers_have_reported(cluster):
 
 
 def test_switchover_waits_for_the_other_director(cluster):
-    def switchover(director, command="switchover"):
-        return director.node.run(["lvsctl", "--socket", director.socket, command], check=False)
+    def switchover(director):
+        return director.node.run(["lvsctl", "--socket", director.socket, "switchover"], check=False)
 
     first = start_steady(Director(cluster["d1"], config(150)))
     alone = switchover(first)
     assert alone.returncode == 3 and "no other director is known" in alone.stderr
-    former = switchover(first, "hand-over")
-    assert (former.returncode, former.stderr) == (3, alone.stderr), "the former name of the command"
     second = Director(cluster["d2"], steady(config(100))).start()
     wait_follows(second)
     assert switchover(second).stdout == "This director is not master.\n"

@@ -73,20 +73,6 @@ TEST(SharedSettings, DefaultsAreNotAmongThem) {
     EXPECT_EQ(shared_of(kText), shared_of(with(kText, "check = ", "scheduler = \"wlc\"\ncheck = ")));
 }
 
-// A director with an older lvsd sends hashes of these texts.
-TEST(SharedSettings, RenamedKeysAndValuesKeepTheirOldNames) {
-    const auto shared =
-        shared_of(std::string(kText) +
-                  "passive_check = true\n[global]\nmax_removed_percent = 7\ntrack_self_check = false\ngarp_rate = 9\n"
-                  "[virtual_service.site]\naddress = '192.0.2.10:81'\nroutes = [{ path = '/a/', webroot = '/b' }]\n"
-                  "late_binding = 'off'\nconnect_timeout = '7s'\nheader_timeout = '8s'\n");
-    EXPECT_THAT(shared, testing::IsSupersetOf(
-                            {"global: guard = 7", "global: yield_if_unable = false", "global: garp_rate = 9",
-                             "service www: passive = true", "service site: decide = \"proxy\"",
-                             "service site: server_timeout = \"7s\"", "service site: head_timeout = \"8s\""}));
-    EXPECT_THAT(shared, testing::Contains(testing::HasSubstr("{ path = \"/a/\", folder = \"/b\"")));
-}
-
 TEST(SharedSettings, WhatEachDirectorHasForItselfIsNotAmongThem) {
     const auto other =
         with(with(kText, "vrid = 51", "vrid = 51\npriority = 150\nsource4 = \"192.0.2.2\""), "eth0", "ens3");

@@ -116,24 +116,5 @@ TEST(Handoff, TheNewerCopyCounts) {
     EXPECT_TRUE(recover(copies, kMachine).handoff.hosts.empty());
 }
 
-// These texts are fixed: lvsd 0.1.0 writes them.
-TEST(Handoff, TheFormerVersionIsUnderstood) {
-    Copies copies;
-    copies.old_overrides =
-        "lvsd overrides 1\nleave\nweb\thold\nweb\t10.0.0.1:80\tweight\t7\t1700000020000000\t0\tslow\n"
-        "web\t10.0.0.2:80\tasleep\t0\t0\t0\t\n";
-    copies.old_owned = "lvsd owned 1 boot-1\nTCP 192.0.2.10:80\n";
-    copies.old_comments = "# host web 10.0.0.2\n# sync master 51 eth0\n[virtual_router.web]\n";
-    const auto [handoff, damage, is_stored] = recover(copies, kMachine);
-    EXPECT_TRUE(handoff.has_left && handoff.held.contains("web") && !is_stored);
-    EXPECT_EQ(handoff.overrides.size(), 1U);
-    EXPECT_EQ(handoff.overrides.at(kServer).weight->expires, Time(20s));
-    EXPECT_NE(damage, "");
-    EXPECT_EQ(handoff.owned, ipvs::Owned{kWebKey});
-    EXPECT_EQ(handoff.hosts.size(), 1U);
-    EXPECT_EQ(handoff.sync_daemons.at(ipvs::SyncRole::master).id, 51U);
-    EXPECT_TRUE(recover(copies, {"boot-2", 0}).handoff.owned.empty());
-}
-
 }  // namespace
 }  // namespace lvs::director

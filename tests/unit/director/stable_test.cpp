@@ -218,7 +218,7 @@ std::vector<std::uint64_t> numbers(Numbers... each) {
 }
 
 // SharedTable::open() drops a table with another format, size or capacity. So a release that changes one of these must
-// also convert the former table, as warden::FirstRole does, and then test the recorded numbers against that type.
+// also convert the former table, and then test the recorded numbers against the former type.
 TEST(Stable, TheLayoutsOfSharedMemory) {
     using Saved = vrrp::SavedRole;
     using Role = vrrp::Role;

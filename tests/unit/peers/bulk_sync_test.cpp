@@ -98,12 +98,11 @@ TEST(SpotCheck, EveryDirectorThatCouldTakeOverMustHaveTheSamples) {
     said.routers = 1;
     EXPECT_EQ(result_of(own, others).kind, unsynchronised);
     said.conn_sync.is_on = true;
-    EXPECT_EQ(result_of(own, others).kind, complete) << "an earlier version";
     said.spot_check = SpotCheck{.answers = 4};
     EXPECT_EQ(result_of(own, others).kind, waiting);
     said.spot_check = SpotCheck{.answers = 5, .missing = 0b101};
     EXPECT_EQ(result_of(own, others).missing, (std::vector<std::uint32_t>{11, 33}));
-    said.spot_check->missing = 0;
+    said.spot_check.missing = 0;
     EXPECT_EQ(result_of(own, others).kind, complete);
 }
 
@@ -113,7 +112,7 @@ TEST(SpotCheck, EachQuestionIsAnsweredOnce) {
     EXPECT_EQ(next_question({}, others)->asks, 5U);
     others[1].last_report.spot_check = SpotCheck{.asks = 6};
     EXPECT_EQ(next_question({.answers = 5}, others), nullptr);
-    others[0].last_report.spot_check->asks = 0;
+    others[0].last_report.spot_check.asks = 0;
     EXPECT_EQ(next_question({.answers = 5}, others)->asks, 6U);
 }
 

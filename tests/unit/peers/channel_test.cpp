@@ -357,18 +357,16 @@ TEST_F(Peers, TheMasterOfOurRouterCountsEvenWithOtherAddresses) {
     EXPECT_EQ(only(b).state, State::present);
 }
 
-TEST_F(Peers, AnEarlierVersionIsKnownByItsRolesOrAnnouncedAddresses) {
-    auto& a = add("lb-a");
-    reload(a, {kRouter, announced_id(*IpAddress::parse("192.0.2.10"))});
-    auto &b = add("lb-b"), &c = add("lb-c"), &d = add("lb-d");
+TEST_F(Peers, ADirectorIsAlsoKnownByItsRoles) {
+    auto &a = add("lb-a"), &b = add("lb-b"), &c = add("lb-c");
+    reload(a, {kRouter});
     b.report.roles = {{kRouter, RouterRole::backup}};
-    c.report.announcing = {Membership::joined, "192.0.2.9 (low preference), 192.0.2.10"};
-    for (auto* node : {&b, &c, &d}) {
+    for (auto* node : {&b, &c}) {
         reload(*node, {});
         say(*node);
     }
     run(kSecond);
-    EXPECT_EQ(a.channel->members().size(), 2U);
+    EXPECT_EQ(only(a).last_report.name, "lb-b");
 }
 
 TEST_F(Peers, WithoutAKeyOnlyTheLinkOfARouterIsTrusted) {

@@ -58,7 +58,7 @@ TEST(PeerMessage, AnnouncedAddressesGiveWayToManyRoles) {
     report.config_time = std::chrono::hours(1);
     report.conn_sync.is_on = true;
     report.unicast = IpAddress::parse("2001:db8::1");
-    report.spot_check->samples.resize(kMaxSamples);
+    report.spot_check.samples.resize(kMaxSamples);
     message.ids.resize(kIdsPerMessage);
     report.announcing = {Membership::leaving, std::string(kMaxAnnounced, 'a'), 7};
     report.roles.assign(kRolesPerMessage / 2, {1, RouterRole::backup});

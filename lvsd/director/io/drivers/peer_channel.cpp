@@ -25,7 +25,6 @@ void PeerChannel::configure(const model::Config& config, const Files& files, con
     config_ = config.cluster;
     report_.name = config_.name.empty() ? hostname_ : config_.name;
     restart_lease_ = config.global.restart_lease;
-    if (!report_.spot_check) report_.spot_check.emplace();
     failure_.clear();
     const bool knows_others = config.announcing.table && (!config.sync.interface.empty() || !config_.peers.empty());
     if ((config.routers.empty() && !knows_others) || !config_.channel) return driver_.stop();

@@ -41,8 +41,6 @@ Recovered StateFile::recover_with(Copies copies) {
     };
     copies.file = read(directory_ + "/handoff");
     if (is_in_own_directory(spare_)) copies.spare = read(spare_);
-    copies.old_overrides = read(directory_ + "/overrides");
-    copies.old_owned = read(directory_ + "/owned");
     auto out = recover(copies, {boot_id_, wall_offset_ns()});
     if (!out.damage.empty()) out.damage = directory_ + "/handoff: " + out.damage;
     if (!error.empty()) out.damage = error;
@@ -84,8 +82,6 @@ void StateFile::write(Write next) {
                     allows_spare = next.allows_spare] {
         ::mkdir(directory.c_str(), 0755);  // if that fails, the write says why
         auto written = write_file_atomically(directory + "/handoff", text);
-        for (const auto* old : {"/overrides", "/owned"})
-            if (written) ::unlink((directory + old).c_str());
         if (written || !allows_spare)
             ::unlink(spare.c_str());
         else if (is_in_own_directory(spare))
