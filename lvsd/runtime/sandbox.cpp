@@ -121,9 +121,18 @@ int add_proxy_rules(scmp_filter_ctx filter) {
     return failed;
 }
 
-int add_rules(scmp_filter_ctx filter, bool accepts) {
-    int failed = accepts ? add_proxy_rules(filter) : 0;
-    if (kSanitized && !accepts) failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(pipe2), 0);
+int add_link_rules(scmp_filter_ctx filter) {
+    int failed = seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(ioctl), 1, scmp_arg_cmp{1, SCMP_CMP_EQ, FIONBIO, 0});
+    for (const int call : {SCMP_SYS(accept4), SCMP_SYS(timerfd_settime), SCMP_SYS(poll), SCMP_SYS(ppoll)})
+        failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 0);
+    return failed;
+}
+
+int add_rules(scmp_filter_ctx filter, Sandbox sandbox) {
+    int failed = 0;
+    if (sandbox == Sandbox::proxy) failed |= add_proxy_rules(filter);
+    if (sandbox == Sandbox::link) failed |= add_link_rules(filter);
+    if (kSanitized && sandbox != Sandbox::proxy) failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(pipe2), 0);
     for (const auto call : kAllowed)
         failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 0);
     for (const auto call : {SCMP_SYS(mmap), SCMP_SYS(mprotect)})
@@ -136,10 +145,10 @@ int add_rules(scmp_filter_ctx filter, bool accepts) {
 
 }  // namespace
 
-Result<void> install_seccomp(bool accepts) {
+Result<void> install_seccomp(Sandbox sandbox) {
     const std::unique_ptr<void, Freer<seccomp_release>> filter(seccomp_init(SCMP_ACT_KILL_PROCESS));
     if (!filter) return fail(std::errc::not_enough_memory, "sandbox: seccomp_init");
-    if (const int error = add_rules(filter.get(), accepts); error != 0)
+    if (const int error = add_rules(filter.get(), sandbox); error != 0)
         return fail(std::errc::invalid_argument, "sandbox: seccomp rules");
     static_cast<void>(seccomp_attr_set(filter.get(), SCMP_FLTATR_CTL_OPTIMIZE, 2));  // a tree, not a list
     if (const int error = seccomp_attr_set(filter.get(), SCMP_FLTATR_CTL_TSYNC, 1); error != 0)

@@ -34,7 +34,11 @@ struct WorkerArguments {
 // An unprivileged process does only the steps that need no privileges.
 [[nodiscard]] Result<void> drop_privileges(const Identity& identity, pid_t parent);
 
-// `accepts`: also allows accept4(2), for the listening sockets that lvsd hands over.
-[[nodiscard]] Result<void> install_seccomp(bool accepts = false);
+enum class Sandbox : std::uint8_t {
+    checker,
+    proxy,  // may also accept connections, and splice them
+    link,   // may also accept connections, and run a loop of Asio that exists already
+};
+[[nodiscard]] Result<void> install_seccomp(Sandbox sandbox = Sandbox::checker);
 
 }  // namespace lvs

@@ -5,17 +5,19 @@
 //
 //   lvsd-link --parent PID --user NAME
 #include <netinet/tcp.h>
-#include <sys/epoll.h>
 #include <unistd.h>
 
 #include <csignal>
 #include <cstdio>
 #include <ctime>
 #include <map>
+#include <set>
 #include <utility>
 
+#include "lvsd/base/overloaded.hpp"
 #include "lvsd/cluster/io/link_tls.hpp"
 #include "lvsd/cluster/io/link_wire.hpp"
+#include "lvsd/runtime/asio.hpp"
 #include "lvsd/runtime/fd_link.hpp"
 #include "lvsd/runtime/sandbox.hpp"
 #include "lvsd/runtime/socket_address.hpp"
@@ -26,60 +28,56 @@ namespace {
 using namespace lvs;
 using namespace lvs::cluster;
 using namespace std::chrono_literals;
-using Instant = std::chrono::steady_clock::time_point;
+using Descriptor = asio::posix::stream_descriptor;
 
 constexpr int kLink = 3;
-constexpr std::uint64_t kLinkTag = 0, kListenerTag = 1;  // in epoll; connections have higher numbers
-constexpr std::size_t kMaxStrangers = 64;                // accepted connections in their handshake
+constexpr std::size_t kMaxStrangers = 64;  // accepted connections in their handshake
 constexpr auto kConnectTimeout = 1s, kHandshakeTimeout = 10s, kHeartbeat = 1s;
 constexpr int kSilenceMs = 4000;  // then a connection without acknowledgments ends
 
+// A handler can run after its connection has ended, so it has only the connection's id.
 class LinkProcess {
 public:
-    Result<void> run() {
-        watch(EPOLL_CTL_ADD, kLink, kLinkTag, EPOLLIN);
-        for (auto next_beat = now_;; now_ = std::chrono::steady_clock::now()) {
-            if (now_ >= next_beat) {
-                report(wire::Alive{});
-                next_beat = now_ + kHeartbeat;
-            }
-            const auto due = std::min(next_beat, end_overdue());
-            epoll_event event{};  // one at a time: an event may end the connection of the next one
-            const int count = ::epoll_wait(epoll_.get(), &event, 1, milliseconds_of(due - now_));
-            if (count < 0 && errno != EINTR) return fail_errno(errno, "epoll_wait");
-            now_ = std::chrono::steady_clock::now();
-            if (count != 1) continue;
-            const auto tag = event.data.u64;
-            if (tag == kLinkTag && !receive()) return {};
-            if (tag == kListenerTag)
-                for (const auto& listener : listeners_)
-                    accept(listener);
-            if (connections_.contains(tag)) serve(tag);
-        }
+    void run() {  // until lvsd ends
+        send_heartbeat();
+        await_message();
+        loop_.run();
     }
 
 private:
     enum class Stage : std::uint8_t { connecting, handshake, open };
     struct Connection {
-        Fd socket;
+        explicit Connection(asio::io_context& loop) : socket(loop), timer(loop) {}
+        Descriptor socket;
+        asio::steady_timer timer;  // limits the stages before `open`
         IpAddress address;
         Stage stage = Stage::connecting;
-        Instant deadline;  // for this stage, unless it is open
-        std::string secret{};
-        TlsConnection tls{};
-        std::string output{};
+        std::string secret;
+        TlsConnection tls;
+        std::string output;
         std::size_t sent = 0;  // bytes of `output`
+        std::set<Descriptor::wait_type> awaited;
     };
 
-    void watch(int operation, int fd, std::uint64_t tag, std::uint32_t events) const {
-        epoll_event event{.events = events, .data = {.u64 = tag}};
-        (void)::epoll_ctl(epoll_.get(), operation, fd, &event);
+    // It waits for lvsd, which never waits for it.
+    void report(const wire::FromLink& message) {
+        const auto bytes = wire::LinkCodec::encode(message);
+        error_code ignored;
+        while (::send(kLink, bytes.data(), bytes.size(), MSG_NOSIGNAL) < 0 && (errno == EAGAIN || errno == EINTR))
+            link_.wait(Descriptor::wait_write, ignored);
     }
 
-    // It waits for lvsd, which never waits for it.
-    static void report(const wire::FromLink& message) {
-        const auto bytes = wire::LinkCodec::encode(message);
-        (void)TEMP_FAILURE_RETRY(::send(kLink, bytes.data(), bytes.size(), MSG_NOSIGNAL));
+    void send_heartbeat() {
+        report(wire::Alive{});
+        heartbeat_.expires_after(kHeartbeat);
+        heartbeat_.async_wait([this](error_code) { send_heartbeat(); });
+    }
+
+    void await_message() {
+        link_.async_wait(Descriptor::wait_read, [this](error_code error) {
+            if (error || !receive()) return loop_.stop();
+            await_message();
+        });
     }
 
     // False: lvsd has ended.
@@ -88,35 +86,77 @@ private:
         std::vector<Fd> fds;
         const auto size = receive_message(kLink, buffer, fds);
         if (size <= 0) return size < 0 && (errno == EAGAIN || errno == EINTR);
-        auto message =
+        const auto message =
             wire::LinkCodec::decode<wire::ToLink>({buffer.data(), static_cast<std::size_t>(size)}, "invalid message");
         if (!message) return false;
-        if (auto* accept = std::get_if<wire::Accept>(&*message)) {
-            tls_.set_secrets(std::move(accept->secrets));
-            for (const auto& listener : std::exchange(listeners_, {}))
-                watch(EPOLL_CTL_DEL, listener.get(), kListenerTag, 0);  // lvsd may have a copy
-        }
-        if (std::holds_alternative<wire::Listen>(*message) && !fds.empty())
-            watch(EPOLL_CTL_ADD, listeners_.emplace_back(std::move(fds.front())).get(), kListenerTag, EPOLLIN);
-        if (const auto* wanted = std::get_if<wire::Connect>(&*message)) connect(*wanted);
-        if (const auto* close = std::get_if<Close>(&*message)) connections_.erase(close->connection);
-        if (const auto* send = std::get_if<Send>(&*message);
-            send != nullptr && connections_.contains(send->connection)) {
-            auto& output = connections_.at(send->connection).output;
-            output += send->bytes;
-            output.size() > 2 * kMaxMessage ? end(send->connection, "it does not read") : serve(send->connection);
-        }
+        std::visit(Overloaded{
+                       [this](const wire::Accept& wanted) {
+                           tls_.set_secrets(wanted.secrets);
+                           listeners_.clear();
+                       },
+                       [this, &fds](const wire::Listen&) {
+                           for (auto& fd : fds)
+                               await_client(listeners_.emplace_back(std::make_shared<Descriptor>(loop_, fd.release())));
+                       },
+                       [this](const wire::Connect& wanted) { connect(wanted); },
+                       [this](const Send& piece) { send(piece); },
+                       [this](const Close& close) { connections_.erase(close.connection); },
+                   },
+                   *message);
         return true;
     }
 
-    void add(ConnectionId id, Connection connection) {
-        const int fd = connection.socket.get();
+    void send(const Send& piece) {
+        if (!connections_.contains(piece.connection)) return;
+        auto& output = connections_.at(piece.connection).output;
+        output += piece.bytes;
+        if (output.size() > 2 * kMaxMessage) return end(piece.connection, "it does not read");
+        serve(piece.connection);
+    }
+
+    void await_client(const std::shared_ptr<Descriptor>& listener) {
+        listener->async_wait(Descriptor::wait_read, [this, weak = std::weak_ptr(listener)](error_code error) {
+            const auto open = weak.lock();
+            if (error || !open) return;
+            accept(open->native_handle());
+            await_client(open);
+        });
+    }
+
+    void await_socket(ConnectionId id, Descriptor::wait_type event) {
+        auto& connection = connections_.at(id);
+        if (!connection.awaited.insert(event).second) return;
+        connection.socket.async_wait(event, [this, id, event](error_code error) {
+            if (!connections_.contains(id)) return;
+            if (error) return end(id, error.message());
+            connections_.at(id).awaited.erase(event);
+            serve(id);
+        });
+    }
+
+    void begin_stage(ConnectionId id, Stage stage, Duration timeout) {
+        auto& connection = connections_.at(id);
+        connection.stage = stage;
+        connection.timer.expires_after(timeout);
+        connection.timer.async_wait([this, id, stage](error_code error) {
+            if (!error && connections_.contains(id) && connections_.at(id).stage == stage) end(id, "no answer");
+        });
+    }
+
+    void add(ConnectionId id, Fd socket, const IpAddress& address, const std::string& secret) {
         for (const auto option : {TCP_NODELAY, TCP_KEEPIDLE, TCP_KEEPINTVL})
-            set_option(fd, IPPROTO_TCP, option, 1);
-        set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
-        set_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, kSilenceMs);
-        watch(EPOLL_CTL_ADD, fd, id, EPOLLOUT);
-        connections_.insert_or_assign(id, std::move(connection));
+            set_option(socket.get(), IPPROTO_TCP, option, 1);
+        set_option(socket.get(), SOL_SOCKET, SO_KEEPALIVE, 1);
+        set_option(socket.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, kSilenceMs);
+        auto& connection = connections_.try_emplace(id, loop_).first->second;
+        error_code error;
+        connection.socket.assign(socket.get(), error);
+        if (error) return end(id, error.message());
+        (void)socket.release();
+        connection.address = address;
+        connection.secret = secret;
+        begin_stage(id, Stage::connecting, kConnectTimeout);
+        await_socket(id, Descriptor::wait_write);
     }
 
     void connect(const wire::Connect& wanted) {
@@ -124,19 +164,17 @@ private:
         Fd socket(::socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
         if (!socket || (::connect(socket.get(), address.get(), address.size) != 0 && errno != EINPROGRESS))
             return report(Closed{wanted.connection, std::generic_category().message(errno)});
-        add(wanted.connection,
-            {std::move(socket), wanted.to.address, Stage::connecting, now_ + kConnectTimeout, wanted.secret});
+        add(wanted.connection, std::move(socket), wanted.to.address, wanted.secret);
     }
 
-    void accept(const Fd& listener) {
+    void accept(int listener) {
         SocketAddress from{.size = sizeof(sockaddr_storage)};
-        Fd socket(::accept4(listener.get(), reinterpret_cast<sockaddr*>(&from.storage), &from.size,
-                            SOCK_NONBLOCK | SOCK_CLOEXEC));
+        Fd socket(
+            ::accept4(listener, reinterpret_cast<sockaddr*>(&from.storage), &from.size, SOCK_NONBLOCK | SOCK_CLOEXEC));
         if (!socket) return;
         make_room();
         last_accepted_ += 2;
-        add(last_accepted_,
-            {std::move(socket), endpoint_of(from.storage).address, Stage::connecting, now_ + kHandshakeTimeout});
+        add(last_accepted_, std::move(socket), endpoint_of(from.storage).address, "");
     }
 
     // The address with the most handshakes loses its oldest one, so that one host cannot keep the members out.
@@ -155,18 +193,6 @@ private:
         connections_.erase(std::ranges::max_element(strangers, is_less)->second.front());
     }
 
-    // Returns the next deadline.
-    Instant end_overdue() {
-        auto due = Instant::max();
-        std::vector<ConnectionId> overdue;
-        for (const auto& [id, connection] : connections_)
-            if (connection.stage != Stage::open)
-                connection.deadline <= now_ ? overdue.push_back(id) : void(due = std::min(due, connection.deadline));
-        for (const auto id : overdue)
-            end(id, "no answer");
-        return due;
-    }
-
     void end(ConnectionId id, std::string why, CloseCause cause = CloseCause::other) {
         if (const auto ended = connections_.extract(id); id % 2 != 0 || ended.mapped().stage == Stage::open)
             report(Closed{id, std::move(why), cause});
@@ -175,23 +201,22 @@ private:
     void serve(ConnectionId id) {
         auto& connection = connections_.at(id);
         if (connection.stage == Stage::connecting) {
-            const int fd = connection.socket.get();
+            const int fd = connection.socket.native_handle();
             int error = 0;
             socklen_t size = sizeof error;
             (void)::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size);
             connection.tls = id % 2 == 0 ? tls_.accept(fd, connection.secret) : tls_.connect(fd, connection.secret);
             if (error != 0 || !connection.tls)
                 return end(id, std::generic_category().message(error != 0 ? error : ENOMEM));
-            connection.stage = Stage::handshake;
-            connection.deadline = now_ + kHandshakeTimeout;
+            begin_stage(id, Stage::handshake, kHandshakeTimeout);
         }
         ERR_clear_error();
         errno = 0;
         const int error = SSL_get_error(connection.tls.get(), transfer(id, connection));
         const int system_error = errno;
         if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) {
-            const bool writes = error == SSL_ERROR_WANT_WRITE || !connection.output.empty();
-            return watch(EPOLL_CTL_MOD, connection.socket.get(), id, writes ? EPOLLIN | EPOLLOUT : EPOLLIN);
+            if (error == SSL_ERROR_WANT_WRITE || !connection.output.empty()) await_socket(id, Descriptor::wait_write);
+            return await_socket(id, Descriptor::wait_read);
         }
         if (error == SSL_ERROR_SYSCALL && system_error != 0)
             return end(id, std::generic_category().message(system_error));
@@ -200,7 +225,7 @@ private:
     }
 
     // Goes on until a call of OpenSSL fails or would block, and returns its result.
-    static int transfer(ConnectionId id, Connection& connection) {
+    int transfer(ConnectionId id, Connection& connection) {
         auto* tls = connection.tls.get();
         if (connection.stage == Stage::handshake) {
             if (const int result = SSL_do_handshake(tls); result != 1) return result;
@@ -224,12 +249,13 @@ private:
         }
     }
 
-    Fd epoll_{::epoll_create1(EPOLL_CLOEXEC)};
-    std::vector<Fd> listeners_;
+    asio::io_context loop_{1};
+    Descriptor link_{loop_, kLink};
+    asio::steady_timer heartbeat_{loop_};
+    std::vector<std::shared_ptr<Descriptor>> listeners_;  // their handlers have weak pointers
     LinkTls tls_;
     std::map<ConnectionId, Connection> connections_;
     ConnectionId last_accepted_ = 0;
-    Instant now_ = std::chrono::steady_clock::now();
 };
 
 Result<void> serve(const WorkerArguments& arguments) {
@@ -239,9 +265,10 @@ Result<void> serve(const WorkerArguments& arguments) {
     // The C library would open the time zone's file when a stranger shows a certificate.
     setenv("TZ", "UTC0", 1);
     tzset();
-    static LinkProcess process;
-    if (auto installed = install_seccomp(true); !installed) return installed;
-    return process.run();
+    static LinkProcess process;  // Asio makes its descriptors here; the sandbox would forbid that
+    if (auto installed = install_seccomp(Sandbox::link); !installed) return installed;
+    process.run();
+    return {};
 }
 
 }  // namespace

@@ -40,7 +40,7 @@ Result<void> serve(const WorkerArguments& arguments) {
     // The C library would open the time zone's file when the first certificate's dates are read.
     setenv("TZ", "UTC0", 1);
     tzset();
-    if (auto installed = install_seccomp(true); !installed) return installed;
+    if (auto installed = install_seccomp(lvs::Sandbox::proxy); !installed) return installed;
     auto result = worker.run();
     log_writer.flush(kLastLines);
     return result;

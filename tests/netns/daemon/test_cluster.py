@@ -194,6 +194,15 @@ def test_a_stranger_reads_and_changes_nothing(rig):
     assert first.children("lvsd-link") == [link]
 
 
+def test_a_message_that_fills_all_buffers_arrives(rig):
+    first, second = rig.members()
+    links = [each.children("lvsd-link") for each in (first, second)]
+    first.config.write_text(config(top=f"# {'x' * 1000}\n" * 1000))
+    first.lvsctl("apply")
+    assert second.config.read_text() == first.config.read_text()
+    assert [each.children("lvsd-link") for each in (first, second)] == links
+
+
 def test_the_link_listens_on_no_virtual_address(rig):
     routed, later = "203.0.113.1", "203.0.113.2"
     first, _ = rig.members(text=config(more=f'[virtual_service.routed]\naddress = "{routed}:80"\nroutes = [{{ respond = 200 }}]\n'))
