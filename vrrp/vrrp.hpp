@@ -538,4 +538,11 @@ private:
     Counters counters_;
 };
 
+// Whether a reload must stop the router and start it again. The new machine inherits the operator's hold and failover.
+[[nodiscard]] inline bool needs_new_machine(const model::VirtualRouter& before, const model::VirtualRouter& after) {
+    const bool same_place = after.interface == before.interface && after.vrid == before.vrid &&
+                            after.source4 == before.source4 && after.source6 == before.source6;
+    return !same_place || after.version != before.version || after.virtual_mac != before.virtual_mac;
+}
+
 }  // namespace lvs::vrrp

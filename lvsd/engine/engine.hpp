@@ -333,6 +333,7 @@ struct Preview {
     Patch patch;
     std::map<ipvs::ServiceKey, std::string> vias;  // the via entries in `patch`, with their names from via()
     std::vector<ServerId> added, removed;          // without the servers of added or removed services
+    OverrideMap revived;                           // overrides of absent servers that the configuration brings back
     std::size_t servers_before = 0;                // servers in the current configuration
     std::size_t servers_removed = 0;               // including the servers of removed services
 };

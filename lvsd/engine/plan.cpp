@@ -138,6 +138,21 @@ std::string reason_to_force(std::uint8_t percent, const Plan& plan) {
     return {};
 }
 
+std::vector<std::string> revived_lines(const Plan& plan) {
+    std::vector<std::string> out;
+    for (const auto& [server, value] : plan.revived) {
+        const auto name = server.first + "/" + to_string(server.second);
+        if (value.admin)
+            out.push_back(
+                fmt::format("{0} still has the override `{1}`, so it is not used; to end that: lvsctl enable {0}", name,
+                            to_string(value.admin->mode)));
+        if (value.weight)
+            out.push_back(fmt::format("{0} still has the override `weight {1}`; to end that: lvsctl weight {0} reset",
+                                      name, value.weight->weight.value()));
+    }
+    return out;
+}
+
 }  // namespace
 
 bool exceeds_removal_limit(std::uint8_t percent, std::size_t removed, std::size_t before) {
@@ -157,6 +172,7 @@ Plan make_plan(Time now, const Engine& engine, const model::Config& next, const 
     out.services = plan_objects(before.services, next.services, preview.predecessors, kMaxDetailed, facts);
     out.servers_added = preview.added;
     out.servers_removed = preview.removed;
+    out.revived = preview.revived;
     out.removed = preview.servers_removed;
     out.before = preview.servers_before;
     out.unresolved = facts.unresolved;
@@ -189,6 +205,7 @@ std::vector<std::string> warnings(const Plan& plan) {
         if (!sum.reason.empty()) out.push_back(to_string(sum));
     for (const auto& name : plan.unresolved)
         out.push_back(name + " has no address, so its server is not used");
+    std::ranges::move(revived_lines(plan), std::back_inserter(out));
     return out;
 }
 
@@ -222,6 +239,8 @@ std::vector<std::string> lines(const Plan& plan) {
     }
     for (const auto& name : plan.unresolved)
         out.push_back(fmt::format("! {} has no address, so its server is not used", name));
+    for (const auto& line : revived_lines(plan))
+        out.push_back("! " + line);
     for (const auto& name : plan.uncertified)
         out.push_back("- certificate for " + name);
     if (plan.needs_force()) out.push_back(fmt::format("! {}: `lvsctl apply` needs --force", plan.guard));

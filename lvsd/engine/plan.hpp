@@ -43,6 +43,7 @@ struct Plan {
     std::vector<config::KeyChange> settings;               // outside of routers and services
     std::vector<ObjectPlan> routers, services;             // with changes that the kernel does not see: checks, quorum
     std::vector<ServerId> servers_added, servers_removed;  // only in services that stay
+    OverrideMap revived;                                   // as in Preview
     std::size_t removed = 0, before = 0;                   // numbers of servers, including removed services
     std::vector<AddressLoss> addresses_removed;
     std::size_t addresses_before = 0;      // virtual addresses that this director has as master

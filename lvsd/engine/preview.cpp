@@ -21,6 +21,18 @@ void note_servers(Preview& out, const model::VirtualService& before, const model
         if (!had.contains(address)) out.added.emplace_back(after.name, address);
 }
 
+OverrideMap revived_overrides(const Engine& before, const Engine& after, const Changes& changes) {
+    std::map<ServerId, ServerId> former_names;
+    for (const auto& change : changes)
+        if (const auto* moved = std::get_if<OverrideMoved>(&change)) former_names.emplace(moved->server, moved->former);
+    OverrideMap out;
+    for (const auto& [server, value] : after.overrides()) {
+        const auto& former = former_names.contains(server) ? former_names.at(server) : server;
+        if (after.has_server(server) && !before.has_server(former)) out.emplace(server, value);
+    }
+    return out;
+}
+
 }  // namespace
 
 Engine::Impl::Impl(const Impl& other) : EngineState(other) {
@@ -69,8 +81,9 @@ Preview Engine::preview(Time now, const model::Config& next, const std::vector<T
     auto after = std::make_shared<Engine>();
     after->impl_ = std::make_unique<Impl>(*impl_);
     (void)after->take_dirty();
-    Changes ignored;
-    after->configure(now, next, ignored);
+    Changes changes;
+    after->configure(now, next, changes);
+    out.revived = revived_overrides(*this, *after, changes);
     for (const auto& key : after->take_dirty()) {
         const auto entry = after->desired().find(key);
         out.patch[key] = entry == after->desired().end() ? std::nullopt : std::optional(entry->second);
@@ -80,7 +93,7 @@ Preview Engine::preview(Time now, const model::Config& next, const std::vector<T
     }
     for (const auto& trial : trials)
         if (after->has_check(trial.check))
-            after->on_verdict(now, trial.check.id, {trial.passed, trial.reason, trial.weight_percent}, ignored);
+            after->on_verdict(now, trial.check.id, {trial.passed, trial.reason, trial.weight_percent}, changes);
     out.after = std::move(after);
     return out;
 }

@@ -196,10 +196,7 @@ void Instance::demote(Time now) {
 
 bool Instance::reconfigure(Time now, const Router& router) {
     if (router == core_.router) return true;
-    const bool same_place = router.interface == core_.router.interface && router.vrid == core_.router.vrid &&
-                            router.source4 == core_.router.source4 && router.source6 == core_.router.source6;
-    const bool same_kind = router.version == core_.router.version && router.virtual_mac == core_.router.virtual_mac;
-    if (!same_place || !same_kind) return false;
+    if (needs_new_machine(core_.router, router)) return false;
     const bool same_addresses = router.addresses == core_.router.addresses &&
                                 router.excluded == core_.router.excluded && router.routes == core_.router.routes &&
                                 router.rules == core_.router.rules;

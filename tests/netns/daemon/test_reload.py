@@ -125,15 +125,26 @@ def test_a_reload_applies_the_checkers_user(director):
                       for pid in director.children("lvsd-checker")] == ["1"], 20, "the checker runs as daemon")
 
 
-def test_a_failover_outlives_a_reload_that_starts_the_router_again(make_cluster):
+@pytest.mark.parametrize("key", ['source4 = "{}"', "virtual_mac = true"], ids=["source4", "virtual_mac"])
+def test_a_failover_outlives_a_reload_that_starts_the_router_again(make_cluster, key):
     cluster = make_cluster(topology.dr(directors=2, servers=0, clients=1))
     first, second = steady_pair(cluster)
     ctl(first, "failover")
     second.wait_routers("master")
-    first.accept(config(150, interval=STEADY, extra=f'source4 = "{first.node.address()}"'))
+    first.accept(config(150, interval=STEADY, extra=key.format(first.node.address())))
     wait_for(lambda: first.log().count("from=initialize to=backup") == 2, 20, "the router has started again")
     wait_for(lambda: instance(first)["state"] == "master" or instance(first)["adverts_received"] > 4, 20, "it could have preempted")
     assert instance(first)["preempt_suspended"] and holds(second.node)
+
+
+def test_a_failover_outlives_a_restart_that_changes_the_virtual_mac(make_cluster):
+    first, second = steady_pair(make_cluster(topology.dr(directors=2, servers=0, clients=1)))
+    ctl(first, "failover")
+    second.wait_routers("master")
+    first.config.write_text(first.config.read_text().replace("\nvrid", "\nvirtual_mac = true\nvrid"))
+    first.restart()
+    first.wait_routers("backup")
+    assert "virtual_mac" in first.config.read_text() and instance(first)["preempt_suspended"]
 
 
 def test_a_rename_keeps_the_role_and_the_hold(node):

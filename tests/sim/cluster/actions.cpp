@@ -52,6 +52,7 @@ static const std::vector<std::vector<std::pair<Kind, Duration>>> kMotifs{
     {{Kind::reload, 80ms}, {Kind::restart, 8s}},
     {{Kind::disk_fails, 5ms}, {Kind::reload, 300ms}, {Kind::restart_edited, 8s}},
     {{Kind::connect, 5ms}, {Kind::restart, 8s}, {Kind::server_command, 60s}},
+    {{Kind::server_command, 300ms}, {Kind::router_command, 8s}, {Kind::reload, 8s}, {Kind::planned_reload, 5ms}},
     {{Kind::server_command, 300ms}, {Kind::dns_changes, 60s}},
     {{Kind::kernel_refuses, 5ms}, {Kind::reload, 50ms}, {Kind::server_command, 20ms}, {Kind::reload, 8s}}};
 
@@ -318,8 +319,11 @@ void World::planned_reload(Host& host, Random& random) {
     if (!std::ranges::all_of(hosts, is_idle) || dns_fails || host.disk != Host::Disk::works) return;
     write_files(random, true);
     const auto promises = std::make_shared<bool>();
-    host.daemon->command(dbus::Plan{}, [promises](const dbus::Answer& answer) {
+    const auto plan = std::make_shared<std::string>();
+    const auto absent = absent_overrides(host);
+    host.daemon->command(dbus::Plan{}, [promises, plan](const dbus::Answer& answer) {
         if (answer.error) return;
+        *plan = answer.text;
         const auto notice = boost::json::parse(answer.text).at("notice").as_string();
         *promises = notice.empty() || notice == "Clients would notice nothing.";
     });
@@ -331,6 +335,7 @@ void World::planned_reload(Host& host, Random& random) {
     wait(8s);
     check_promise();
     promise_.reset();
+    if (host.daemon && !plan->empty()) check_revived(host, absent, *plan);
 }
 
 void World::command_server(Host& host, Random random) {

@@ -180,7 +180,11 @@ std::string edit_service(model::Config& config, model::VirtualService& service, 
 
 std::string edit_routers(model::Config& config, Random& random) {
     auto& routers = config.routers;
-    const auto choice = random.between(0, 3);
+    const auto choice = random.between(0, 4);
+    if (choice == 4) {
+        routers.front().virtual_mac = !routers.front().virtual_mac;
+        return "virtual MAC";
+    }
     if (choice == 0) routers.size() == 1 ? add_router(config, "q", 52) : routers.pop_back();
     if (choice == 1) std::swap(routers.front().name, routers.back().name);
     if (choice == 2) routers.front().name = routers.front().name == "r" ? "p" : "r";

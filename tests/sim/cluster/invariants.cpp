@@ -295,6 +295,29 @@ void World::check_status(Host& host) {
             given != host.holds.end() && host.daemon->has_routers() &&
             (router.machine.held() != given->second || desired.handoff->held.contains(router.name) != given->second))
             fail(host, "the last hold or release of " + router.name + " does not hold");
+    for (const auto& [election, router] : host.routers)
+        if (router.has_failed_over && !router.machine.preempt_suspended())
+            fail(host, router.name + " has forgotten its failover");
+}
+
+engine::OverrideMap absent_overrides(const Host& host) {
+    const auto& desired = host.daemon->desired();
+    auto out = desired.handoff->overrides;
+    for (const auto& service : desired.config->services)
+        each_server(service, [&](const model::RealServer& server) { out.erase({service.name, server.address}); });
+    return out;
+}
+
+// The plan has named each server that has come back with one of the overrides that were `absent`.
+void World::check_revived(Host& host, const engine::OverrideMap& absent, const std::string& plan) {
+    const auto& overrides = host.daemon->desired().handoff->overrides;
+    const auto still_absent = absent_overrides(host);
+    for (const auto& [server, value] : absent) {
+        if (!value.admin || still_absent.contains(server)) continue;
+        if (!overrides.contains(server) || overrides.at(server).admin != value.admin) continue;
+        const auto name = server.first + "/" + to_string(server.second);
+        if (!plan.contains("lvsctl enable " + name)) fail(host, "the plan does not say that " + name + " is still out");
+    }
 }
 
 // All that clients can reach: the masters, and the addresses that have a server. Also their connections.

@@ -132,9 +132,10 @@ void World::reconcile_routers(Host& host, const director::DesiredRouters& desire
         config.interval = std::clamp<Duration>(of->advert_interval, 2s, 3s);  // fewer adverts make the simulator faster
         config.preempt = of->preempt;
         config.refresh_interval = {};
-        const auto [entry, is_new] = host.routers.try_emplace(election, Router{of->name, vrrp::Machine(config), {}});
+        const auto [entry, is_new] = host.routers.try_emplace(election, Router{of->name, vrrp::Machine(config), *of});
         entry->second.name = of->name;
-        entry->second.track = of->track;
+        if (vrrp::needs_new_machine(entry->second.config, *of)) replace_machine(host, election, config);
+        entry->second.config = *of;
         vrrp::Effects effects;
         entry->second.machine.configure(boot_time(now), config, effects);
         perform(host, election, effects);
@@ -143,10 +144,19 @@ void World::reconcile_routers(Host& host, const director::DesiredRouters& desire
     update_priorities(host);
 }
 
+void World::replace_machine(Host& host, const model::Election& election, const vrrp::Config& config) {
+    auto& machine = host.routers.at(election).machine;
+    const auto former = machine;
+    if (machine.running()) steer(host, election, vrrp::Stop{});
+    machine = vrrp::Machine(config);
+    if (former.held()) steer(host, election, vrrp::Hold{});
+    if (former.preempt_suspended()) machine.inherit_failover();
+}
+
 void World::update_priorities(Host& host) {
     for (const auto& [election, router] : host.routers) {
         std::vector<vrrp::WeightedHealth> trackers;
-        for (const auto& [name, weight] : router.track)
+        for (const auto& [name, weight] : router.config.track)
             trackers.push_back({host.trackers[name] ? model::Health::up : model::Health::down, weight});
         const auto verdict = vrrp::evaluate(trackers);
         steer(host, election, vrrp::Adjust{verdict.adjust});
@@ -163,6 +173,7 @@ void World::stop_routers(Host& host) {
 }
 
 void World::steer(Host& host, const model::Election& election, const vrrp::Input& input) {
+    if (std::holds_alternative<vrrp::Release>(input)) host.routers.at(election).has_failed_over = false;
     vrrp::Effects effects;
     host.routers.at(election).machine.handle(boot_time(now), input, effects);
     perform(host, election, effects);
@@ -183,6 +194,8 @@ void World::perform(Host& host, const model::Election& election, const vrrp::Eff
                });
         const auto* change = std::get_if<vrrp::StateChanged>(&effect);
         if (change == nullptr) continue;
+        if (change->reason == vrrp::Reason::failover) router.has_failed_over = true;
+        if (change->to == vrrp::State::master) router.has_failed_over = false;
         check_promise();
         if (host.daemon && host.daemon->has_routers())
             host.daemon->handle(

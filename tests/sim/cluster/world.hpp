@@ -115,8 +115,9 @@ struct Session {  // a connection with `forward = "proxy"`
 struct Router {
     std::string name;
     vrrp::Machine machine;
-    std::vector<model::Track> track;
+    model::VirtualRouter config;
     std::optional<Time> timer{};
+    bool has_failed_over = false;  // by a command, and it has been neither master nor released since
 };
 
 class World;
@@ -306,6 +307,7 @@ public:
     void check_catch_up(Host& host, const Connection& connection);
     void check_status(Host& host);
     void check_promise();
+    void check_revived(Host& host, const engine::OverrideMap& absent, const std::string& plan);
     void check_tracker(Host& host, const std::string& name);
     void check_followed(Host& host, const ipvs::Table& desired);
 
@@ -343,6 +345,7 @@ private:
     void play(const std::vector<Action>& actions);
     void act(const Action& action);
     void change_table_behind(Host& host, Random& random);
+    void replace_machine(Host& host, const model::Election& election, const vrrp::Config& config);
     void watch_lease(Host& host);
     void disturb(Action::Kind kind, Host& host, Random& random);
     void write_files(Random& random, bool edits);
@@ -406,6 +409,7 @@ private:
 
 [[nodiscard]] std::vector<cluster::Item<director::AddedServer>> added_servers(const Host& host);
 
+[[nodiscard]] engine::OverrideMap absent_overrides(const Host& host);  // their servers are not configured
 [[nodiscard]] IpAddress address_of(const Host& host);
 [[nodiscard]] director::FullNatFacts full_nat_facts(const Host& host, const model::Config& config);
 // With `dns`, host names count with their true addresses.

@@ -43,6 +43,18 @@ TEST_F(PlanTest, NothingChangesNothing) {
     EXPECT_THAT(plan(config_of({web({server("10.0.0.1:80"), server("10.0.0.2:80")})})), IsEmpty());
 }
 
+TEST_F(PlanTest, AServerThatComesBackWithItsOverrideIsNamed) {
+    auto both = config_of({web({server("10.0.0.1:80"), server("10.0.0.2:80")})});
+    start(both);
+    Changes changes;
+    engine.set_admin(now, {"web", *parse_endpoint("10.0.0.2:80")}, AdminOverride{Admin::draining, "", {}, {}}, changes);
+    both.services.front().name = "www";
+    EXPECT_THAT(make_plan(now, engine, both, {kernel, owned}).revived, IsEmpty()) << "it has not been away";
+    start(config_of({web({server("10.0.0.1:80")})}));
+    EXPECT_THAT(plan(both), testing::Contains("! www/10.0.0.2:80 still has the override `draining`, so it is not used; "
+                                              "to end that: lvsctl enable www/10.0.0.2:80"));
+}
+
 TEST_F(PlanTest, AServerComesOneGoesOneGetsAnotherWeight) {
     start(config_of({web({server("10.0.0.1:80"), server("10.0.0.2:80")})}));
     EXPECT_THAT(plan(config_of({web({server("10.0.0.1:80", 5), server("10.0.0.3:80")})})),
