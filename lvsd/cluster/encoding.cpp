@@ -15,13 +15,6 @@ std::string checksum_of(std::string_view bytes) {
 
 }  // namespace
 
-std::string to_hex(std::string_view bytes) {
-    std::string out;
-    for (const auto byte : bytes_of(bytes))
-        out.append({kDigits[byte / 16U], kDigits[byte % 16U]});
-    return out;
-}
-
 std::optional<std::string> from_hex(std::string_view text) {
     if (text.size() % 2 != 0 || text.find_first_not_of(kDigits) != std::string_view::npos) return std::nullopt;
     std::string out;

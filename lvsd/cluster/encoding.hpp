@@ -14,6 +14,7 @@
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/hash.hpp"
+#include "lvsd/base/text.hpp"
 
 namespace lvs::cluster {
 
@@ -43,7 +44,6 @@ struct UnknownFields {
     return std::max(now - then, Duration{});
 }
 
-[[nodiscard]] std::string to_hex(std::string_view bytes);
 [[nodiscard]] std::optional<std::string> from_hex(std::string_view text);
 
 // For files: a checksum and then the bytes, and the reverse. Absent: the text is damaged.

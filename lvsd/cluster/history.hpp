@@ -62,7 +62,7 @@ struct Bundle {
 struct DiskChange {  // if a director wrote a bundle
     bool differs = false;
     std::vector<std::string> edited;  // the files that somebody has changed by hand, and that it would replace
-    std::string obstacle;             // why it cannot; empty: it can
+    std::string error;                // why it cannot; empty: it can
 };
 
 class History {

@@ -145,7 +145,7 @@ void Replica::close(ConnectionId id) {
 
 void Replica::drop(DirectorId peer) {
     peers_.erase(peer);
-    std::erase_if(outbox_, [peer](const Letter& letter) { return letter.from == peer; });
+    std::erase_if(outbox_, [peer](const Envelope& envelope) { return envelope.peer == peer; });
     std::erase_if(connections_, [&](const auto& entry) {
         if (entry.second.peer == peer) commands_.emplace_back(Close{entry.first});
         return entry.second.peer == peer;
@@ -221,8 +221,8 @@ std::vector<LinkCommand> Replica::flush(Time now) {
             send(Update{topic, set(topic).state(now, sent ? peer.seen.of(topic) : Version())});
         }
         if (std::exchange(peer.sent_stored, stored_) != stored_) send(Saved{stored_});
-        for (const auto& letter : outbox_)
-            if (letter.from == id) send(letter.message);
+        for (const auto& envelope : outbox_)
+            if (envelope.peer == id) send(envelope.message);
     }
     outbox_.clear();
     return std::exchange(commands_, {});

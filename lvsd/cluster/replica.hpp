@@ -76,8 +76,8 @@ struct MemberStatus : Member {
     friend bool operator==(const MemberStatus&, const MemberStatus&) = default;
 };
 
-struct Letter {
-    DirectorId from = 0;
+struct Envelope {
+    DirectorId peer = 0;  // the sender; in the outbox, the receiver
     Message message;
 };
 
@@ -97,7 +97,7 @@ public:
     void redial();                                        // the network may have changed
     void on_event(Time now, const LinkEvent& event);
     void on_stored(Topic topic, Version version);
-    // Call these two in every step, before and after the sets are used. Letters leave after the states of the sets.
+    // Call these two in every step, before and after the sets are used. Messages leave after the states of the sets.
     void update(Time now);
     [[nodiscard]] std::vector<LinkCommand> flush(Time now);
     [[nodiscard]] std::optional<Time> deadline() const;
@@ -110,8 +110,8 @@ public:
     [[nodiscard]] const ReplicatedSet& shared() const { return set(Topic::shared); }
 
     void send(DirectorId to, Message message);  // also to this director; it is lost without a connection
-    [[nodiscard]] std::vector<Letter> take_letters() { return std::exchange(inbox_, {}); }
-    [[nodiscard]] bool has_letters() const { return !inbox_.empty(); }
+    [[nodiscard]] std::vector<Envelope> take_messages() { return std::exchange(inbox_, {}); }
+    [[nodiscard]] bool has_messages() const { return !inbox_.empty(); }
 
     [[nodiscard]] DirectorId id() const { return id_; }
     [[nodiscard]] const std::string& name() const { return settings_.name; }
@@ -225,7 +225,7 @@ private:
     std::optional<Time> started_, next_dial_;
     bool is_discovering_ = true, is_settled_ = false;
     std::vector<LinkCommand> commands_;
-    std::vector<Letter> inbox_, outbox_;  // in the outbox, `from` is the receiver
+    std::vector<Envelope> inbox_, outbox_;
 
     std::uint64_t read_ = 0;  // the generation of the shared set at the last read_members()
     std::map<DirectorId, Member> members_;

@@ -33,7 +33,7 @@ std::vector<std::string> holders_of(const model::Config& config, const model::Vi
     return out.empty() && service.announce == model::Announce::never ? all : out;
 }
 
-const peers::HeardChoice* find_choice(const RemoteChoices& remote, std::uint64_t service) {
+const peers::RemoteChoice* find_choice(const RemoteChoices& remote, std::uint64_t service) {
     const auto found = std::ranges::lower_bound(remote.choices, service, {}, &peers::Choice::service);
     const bool counts =
         found != remote.choices.end() && found->service == service && found->rank != peers::Rank::backup;
@@ -102,7 +102,7 @@ peers::Rank Choices::update_rank(Time now, Service& service, const engine::Servi
     return holds ? new_master : backup;
 }
 
-bool Choices::should_follow(Time now, Service& service, peers::Rank rank, const peers::HeardChoice* other) {
+bool Choices::should_follow(Time now, Service& service, peers::Rank rank, const peers::RemoteChoice* other) {
     const bool loses_tie = other != nullptr && other->rank == rank && other->wins_ties;
     if (!loses_tie || rank != peers::Rank::master || service.routers.empty()) {
         service.tied_since.reset();

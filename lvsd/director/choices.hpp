@@ -29,9 +29,9 @@ namespace lvs::director {
 inline constexpr Duration kSettleTime = std::chrono::seconds(2), kFormerTime = std::chrono::seconds(5);
 
 struct RemoteChoices {
-    bool is_on = false;                         // the cluster link
-    bool has_handshake = false;                 // a director is heard, but not trusted yet
-    std::vector<peers::HeardChoice> choices{};  // as peers::Channel::choices()
+    bool is_on = false;                          // the cluster link
+    bool has_handshake = false;                  // a director is heard, but not trusted yet
+    std::vector<peers::RemoteChoice> choices{};  // as peers::Channel::choices()
 };
 
 class Choices {
@@ -59,7 +59,7 @@ private:
     };
     [[nodiscard]] peers::Rank update_rank(Time now, Service& service, const engine::ServiceStatus& status, bool holds,
                                           const peers::Choice* other);
-    [[nodiscard]] bool should_follow(Time now, Service& service, peers::Rank rank, const peers::HeardChoice* other);
+    [[nodiscard]] bool should_follow(Time now, Service& service, peers::Rank rank, const peers::RemoteChoice* other);
     void wake_at(Time now, Time time);
 
     std::map<std::uint64_t, Service> services_;  // by their id on the cluster link

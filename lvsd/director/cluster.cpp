@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The director as a member of its cluster (lvsd/cluster/replica.hpp): its letters, its store and its status.
+// The director as a member of its cluster (lvsd/cluster/replica.hpp): its messages, its store and its status.
 #include <fmt/core.h>
 #include <algorithm>
 #include <utility>
@@ -58,9 +58,9 @@ void Director::update_cluster(Time now, const Observed& observed) {
     }
     update_history(now);
     update_added_servers();
-    for (auto& letter : replica_.take_letters()) {
-        on_rollout_letter(now, letter);
-        on_count_letter(now, letter);
+    for (auto& envelope : replica_.take_messages()) {
+        on_rollout_message(now, envelope);
+        on_count_message(now, envelope);
     }
 }
 
@@ -112,7 +112,7 @@ void Director::derive_cluster(Time now) {
         answer_waiting(now);
         for (auto& command : replica_.flush(now))
             add(std::move(command));
-        is_due_ |= replica_.has_letters();
+        is_due_ |= replica_.has_messages();
         ClusterSettings settings{.key = replica_.channel_key(), .link = replica_.link(), .removed = replica_.removed()};
         settings.link.clients = client_addresses_;
         settings.is_applying = is_applying();

@@ -250,16 +250,16 @@ void Director::run(Time now, const Call& call, const dbus::CountConnections& com
     waiting_.push_back({call.id, now + 3s, std::move(counts)});
 }
 
-void Director::on_count_letter(Time now, const cluster::Letter& letter) {
-    if (const auto* question = std::get_if<cluster::CountConnections>(&letter.message)) {
+void Director::on_count_message(Time now, const cluster::Envelope& envelope) {
+    if (const auto* question = std::get_if<cluster::CountConnections>(&envelope.message)) {
         if (!has_new_addresses_) emit(now, orders_.update(now));  // the drain may have come in this step
-        replica_.send(letter.from, count_connections(*question));
+        replica_.send(envelope.peer, count_connections(*question));
     }
-    const auto* counted = std::get_if<cluster::Counted>(&letter.message);
+    const auto* counted = std::get_if<cluster::Counted>(&envelope.message);
     for (auto& each : waiting_)
         if (auto* counts = std::get_if<AwaitCounts>(&each.what);
             counts != nullptr && counted != nullptr && each.id == RequestId{counted->question})
-            counts->answers.emplace(letter.from, *counted);
+            counts->answers.emplace(envelope.peer, *counted);
 }
 
 // ---- replies that wait ------------------------------------------------------------------------------------

@@ -290,7 +290,7 @@ private:
     [[nodiscard]] bool require_key(RequestId id);
     [[nodiscard]] cluster::Holdings holdings() const;
     [[nodiscard]] cluster::Counted count_connections(const cluster::CountConnections& question) const;
-    void on_count_letter(Time now, const cluster::Letter& letter);
+    void on_count_message(Time now, const cluster::Envelope& envelope);
     void reply_when_arrived(Time now, RequestId id, const std::vector<engine::ServerId>& servers,
                             bool is_local = false);
     void answer_waiting(Time now);
@@ -308,7 +308,7 @@ private:
     [[nodiscard]] bool begin_rollout(Time now, Reload& reload);
     void advance_rollouts(Time now);
     void on_prepare(Time now, cluster::DirectorId from, cluster::Prepare& prepare);
-    void on_rollout_letter(Time now, cluster::Letter& letter);
+    void on_rollout_message(Time now, cluster::Envelope& envelope);
     [[nodiscard]] bool has_left_rollout(Time now, Reload& reload) const;
     [[nodiscard]] std::string objection_to(const Reload& reload) const;
     [[nodiscard]] bool accept(Time now, Reload& reload);  // true: it has ended

@@ -210,7 +210,7 @@ std::string print_handoff(const Handoff& handoff, const Machine& machine) {
         print_overrides(out, server, value, machine);
     // One line has all of the set, because a part of it would erase the rest on the other directors.
     if (!handoff.orders.empty())
-        add_line(out, {{"orders", cluster::to_hex(handoff.orders)},
+        add_line(out, {{"orders", to_hex(handoff.orders)},
                        {"hash", hash_of(handoff.orders)},
                        {"taken_us",
                         std::max<std::int64_t>(

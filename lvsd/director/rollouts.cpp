@@ -153,13 +153,13 @@ void Director::on_prepare(Time now, cluster::DirectorId from, cluster::Prepare& 
         queue_reload(std::move(reload));
 }
 
-void Director::on_rollout_letter(Time now, cluster::Letter& letter) {
-    if (auto* prepare = std::get_if<cluster::Prepare>(&letter.message)) on_prepare(now, letter.from, *prepare);
-    if (const auto* vote = std::get_if<cluster::Vote>(&letter.message))
+void Director::on_rollout_message(Time now, cluster::Envelope& envelope) {
+    if (auto* prepare = std::get_if<cluster::Prepare>(&envelope.message)) on_prepare(now, envelope.peer, *prepare);
+    if (const auto* vote = std::get_if<cluster::Vote>(&envelope.message))
         for (auto& each : rollouts_)
-            each.rollout.on_vote(letter.from, *vote);
-    const auto* go = std::get_if<cluster::Switch>(&letter.message);
-    const auto* finish = std::get_if<cluster::Finish>(&letter.message);
+            each.rollout.on_vote(envelope.peer, *vote);
+    const auto* go = std::get_if<cluster::Switch>(&envelope.message);
+    const auto* finish = std::get_if<cluster::Finish>(&envelope.message);
     for (auto& reload : reloads_) {
         reload.part.may_switch |= go != nullptr && go->revision == reload.part.revision;
         reload.part.is_finished |= finish != nullptr && finish->revision == reload.part.revision;
@@ -180,7 +180,7 @@ std::string Director::objection_to(const Reload& reload) const {
     const auto& disk = reload.candidate->disk;
     const auto& next = config_of(reload).cluster;
     const auto& name = next.name;
-    if (!disk.obstacle.empty()) return "cannot " + disk.obstacle + "; `systemctl reload lvsd` writes no file";
+    if (!disk.error.empty()) return "cannot " + disk.error + "; `systemctl reload lvsd` writes no file";
     if (reload.role == Reload::Role::participant && !name.empty() && name != replica_.name())
         return fmt::format("`name` of [cluster] is \"{}\", but all directors get this file; remove that line", name);
     const bool has_others = reload.command.rollout.scope != Scope::local;

@@ -66,14 +66,14 @@ bool Channel::update_adverts(Effects& out) {
     return std::exchange(sources_, sources) != sources;
 }
 
-void Channel::send_sources(std::uint64_t session, const Way& way, std::size_t parts, Effects& out) {
+void Channel::send_sources(std::uint64_t session, const Path& path, std::size_t parts, Effects& out) {
     for (std::span rest(sources_); !rest.empty() && parts > 0; --parts) {
         const auto part = rest.first(std::min(rest.size(), kSourcesPerMessage));
         Message message;
         message.kind = Kind::sources;
         message.to = session;
         message.sources.assign(part.begin(), part.end());
-        send(std::move(message), way.address, way.interface, out);
+        send(std::move(message), path.address, path.interface, out);
         rest = rest.subspan(part.size());
     }
 }

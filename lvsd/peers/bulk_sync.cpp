@@ -72,7 +72,7 @@ SpotCheckResult result_of(const SpotCheck& own, const std::vector<Member>& other
     SpotCheckResult out{unsynchronised};
     for (const auto& other : others) {
         const auto& said = other.last_report;
-        if (other.state != PeerState::present || said.routers == 0 || !said.obstacle.empty()) continue;
+        if (other.state != PeerState::present || said.routers == 0 || !said.not_ready_reason.empty()) continue;
         if (!said.conn_sync.is_on) return {unsynchronised, said.name};
         out.kind = complete;
         if (said.spot_check.answers != own.asks) return {waiting, said.name};

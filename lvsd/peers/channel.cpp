@@ -19,21 +19,22 @@ constexpr unsigned kNewKeyTicks = 3;
 constexpr std::size_t kMaxCandidates = 16;
 
 template <class T>
-void add_once(std::vector<T>& list, const T& item, std::size_t most) {
-    if (list.size() < most && std::ranges::find(list, item) == list.end()) list.push_back(item);
+void add_once(std::vector<T>& list, const T& item, std::size_t max) {
+    if (list.size() < max && std::ranges::find(list, item) == list.end()) list.push_back(item);
 }
 
 // A reinstalled director gets a second entry if it appears before its first one counts as gone. This removes the first.
 void remove_replaced(std::vector<Known>& all, Time now, Effects& out) {
     const auto replaced = std::ranges::find_if(all, [&](const Known& old) {
-        const auto had_address = [&old](const Way& way) {
-            return std::ranges::count(old.member.ways, way.address, &Way::address) != 0;
+        const auto had_address = [&old](const Path& path) {
+            return std::ranges::count(old.member.paths, path.address, &Path::address) != 0;
         };
         const auto is_successor = [&](const Known& next) {
-            return now - next.member.heard <= kSilence && next.member.last_report.name == old.member.last_report.name &&
-                   std::ranges::any_of(next.member.ways, had_address);
+            return now - next.member.last_seen <= kSilence &&
+                   next.member.last_report.name == old.member.last_report.name &&
+                   std::ranges::any_of(next.member.paths, had_address);
         };
-        return now - old.member.heard > kSilence && std::ranges::any_of(all, is_successor);
+        return now - old.member.last_seen > kSilence && std::ranges::any_of(all, is_successor);
     });
     if (replaced == all.end()) return;
     out.notices.push_back({Notice::Kind::changed, replaced->member});
@@ -70,8 +71,8 @@ void Channel::configure(Settings settings) {
         return std::ranges::find(settings_.peers, address) == settings_.peers.end();
     });
     for (const auto& known : known_)
-        for (const auto& way : known.member.ways)
-            note_answer(way.address);
+        for (const auto& path : known.member.paths)
+            note_answer(path.address);
 }
 
 void Channel::note_answer(const IpAddress& from) {
@@ -84,9 +85,9 @@ void Channel::set_digest(std::shared_ptr<const ConfigDigest> digest) {
 
 // ---- our own state ----------------------------------------------------------------------------------------
 
-void Channel::set_report(Time now, Report report, std::vector<IpAddress> heard, Effects& out) {
-    heard_ = std::move(heard);
-    if (heard_.size() > kMaxTargets) heard_.resize(kMaxTargets);
+void Channel::set_report(Time now, Report report, std::vector<IpAddress> advert_senders, Effects& out) {
+    advert_senders_ = std::move(advert_senders);
+    if (advert_senders_.size() > kMaxTargets) advert_senders_.resize(kMaxTargets);
     if (report.roles.size() > kMaxRoles) report.roles.resize(kMaxRoles);
     config_since_ = now - report.config_age;
     report.config_age = {};
@@ -124,7 +125,7 @@ void Channel::tick(Time now, Effects& out) {
     for (auto& known : known_) {
         auto& member = known.member;
         // Silence counts until the tick was due. If this director has paused, the other one may have paused with it.
-        if (member.state == PeerState::present && next_ - member.heard > kSilence) {
+        if (member.state == PeerState::present && next_ - member.last_seen > kSilence) {
             member.state = PeerState::gone;
             member.since = now;
             out.notices.push_back({Notice::Kind::gone, member});
@@ -138,7 +139,7 @@ void Channel::tick(Time now, Effects& out) {
     update_adverts(out);
     send_hellos(now, out);
     send_reports(now, out);
-    if (!known_.empty() || !candidates_.empty() || !heard_.empty()) lonely_ticks_ = 0;
+    if (!known_.empty() || !candidates_.empty() || !advert_senders_.empty()) lonely_ticks_ = 0;
     next_ = now + (++lonely_ticks_ > kEagerTicks ? kLonelyInterval : kInterval);
 }
 
@@ -148,8 +149,8 @@ void Channel::leave(Time /*now*/, Effects& out, bool is_final) {
     bye.kind = Kind::bye;
     for (const auto& known : known_) {
         bye.to = known.session;
-        for (const auto& way : known.member.ways)
-            if (known.session != 0) send(bye, way.address, way.interface, out);
+        for (const auto& path : known.member.paths)
+            if (known.session != 0) send(bye, path.address, path.interface, out);
     }
 }
 
@@ -186,7 +187,7 @@ bool Channel::trusts(const Arrival& arrival) const {
 // A sender of adverts for one of our virtual routers shares that router, even if it has other addresses. Returns 0 if no
 // id of the message counts.
 std::uint64_t Channel::common_id(const Arrival& arrival, const Message& message) const {
-    const bool sends_adverts = std::ranges::count(heard_, arrival.source) != 0;
+    const bool sends_adverts = std::ranges::count(advert_senders_, arrival.source) != 0;
     for (const auto id : message.ids)
         if (sends_adverts || std::ranges::binary_search(settings_.ids, id)) return id;
     return 0;
@@ -200,9 +201,9 @@ bool Channel::is_of_cluster(const Arrival& arrival, const Message& message) cons
 
 bool Channel::is_expected(const IpAddress& sender) const {
     const auto has_it = [&sender](const Known& known) {
-        return std::ranges::count(known.member.ways, sender, &Way::address) != 0;
+        return std::ranges::count(known.member.paths, sender, &Path::address) != 0;
     };
-    return std::ranges::count(heard_, sender) != 0 || std::ranges::count(settings_.peers, sender) != 0 ||
+    return std::ranges::count(advert_senders_, sender) != 0 || std::ranges::count(settings_.peers, sender) != 0 ||
            std::ranges::count(settings_.members, sender) != 0 || std::ranges::any_of(known_, has_it);
 }
 
@@ -270,7 +271,7 @@ bool Channel::admit(Time now, const Arrival& arrival, const Message& message, Ef
         ignore(Ignored::full);
         return false;
     }
-    const bool is_new = known->member.ways.empty() || known->member.state != PeerState::present;
+    const bool is_new = known->member.paths.empty() || known->member.state != PeerState::present;
     // Reject a delayed answer from an earlier session of this director. A later session has a higher nonce.
     if (message.nonce < known->nonce) {
         ignore(Ignored::session);
@@ -283,11 +284,11 @@ bool Channel::admit(Time now, const Arrival& arrival, const Message& message, Ef
     known->member.state = PeerState::present;
     if (is_new) known->member.since = now;
     (void)known->window.accept(message.counter);
-    known->record_arrival(now, arrival, message.hears);
+    known->record_arrival(now, arrival, message.is_mutual);
     (void)known->learn(now, message.report);
     note_answer(arrival.source);
     if (is_new) out.notices.push_back({Notice::Kind::present, known->member});
-    send_report(now, known->session, 0, known->best_way(), kMaxRoles, out);
+    send_report(now, known->session, 0, known->best_path(), kMaxRoles, out);
     compare(now, *known, out);
     return true;
 }
@@ -297,7 +298,7 @@ bool Channel::admit(Time now, const Arrival& arrival, const Message& message, Ef
 Known* Channel::place_for(const IpAddress& address, std::uint64_t id) {
     const auto has_address = [&address](const Known& known) {
         return known.member.state != PeerState::present &&
-               std::ranges::find(known.member.ways, address, &Way::address) != known.member.ways.end();
+               std::ranges::find(known.member.paths, address, &Path::address) != known.member.paths.end();
     };
     const auto same = std::ranges::find(known_, id, [](const Known& known) { return known.member.last_report.id; });
     if (same != known_.end()) return &*same;
@@ -306,7 +307,7 @@ Known* Channel::place_for(const IpAddress& address, std::uint64_t id) {
         return &*old;
     }
     if (known_.size() < kMaxMembers) return &known_.emplace_back();
-    const auto silent = std::ranges::min_element(known_, {}, [](const Known& known) { return known.member.heard; });
+    const auto silent = std::ranges::min_element(known_, {}, [](const Known& known) { return known.member.last_seen; });
     if (silent->member.state == PeerState::present) return nullptr;
     *silent = Known{};
     return &*silent;
@@ -314,7 +315,7 @@ Known* Channel::place_for(const IpAddress& address, std::uint64_t id) {
 
 void Channel::on_member(Time now, const Arrival& arrival, const Message& message, Known& from, Effects& out) {
     auto& member = from.member;
-    from.record_arrival(now, arrival, message.hears);
+    from.record_arrival(now, arrival, message.is_mutual);
     note_answer(arrival.source);
     if (message.kind == Kind::report) {
         from.common_id = common_id(arrival, message);
@@ -426,8 +427,8 @@ void Channel::send(Message message, const IpAddress& to, const std::string& inte
 void Channel::send_to(Known& to, const Message& message, Effects& out) {
     auto copy = message;
     copy.to = to.session;
-    const auto& way = to.best_way();
-    send(std::move(copy), way.address, way.interface, out);
+    const auto& path = to.best_path();
+    send(std::move(copy), path.address, path.interface, out);
 }
 
 // The lowest ids, which directors with similar configurations have in common. A known director also gets the id by which
@@ -442,13 +443,13 @@ std::vector<std::uint64_t> Channel::ids_for(std::uint64_t session) const {
 }
 
 // Routers that do not fit into one message follow in further ones, at most `parts` in all.
-void Channel::send_report(Time now, std::uint64_t session, std::uint64_t nonce, const Way& way, std::size_t parts,
+void Channel::send_report(Time now, std::uint64_t session, std::uint64_t nonce, const Path& path, std::size_t parts,
                           Effects& out) {
     Message message;
     message.kind = Kind::report;
     message.to = session;
     message.nonce = nonce;
-    message.hears = way.heard != Time{} && now - way.heard <= kSilence;
+    message.is_mutual = path.last_seen != Time{} && now - path.last_seen <= kSilence;
     message.ids = ids_for(session);
     message.report = report_;
     message.report.config_age = std::max(now - config_since_, Duration{});
@@ -458,21 +459,21 @@ void Channel::send_report(Time now, std::uint64_t session, std::uint64_t nonce, 
         const auto count = std::min(all.size() - done, kRolesPerMessage);
         const auto first = all.begin() + static_cast<std::ptrdiff_t>(done);
         message.report.roles.assign(first, first + static_cast<std::ptrdiff_t>(count));
-        send(message, way.address, way.interface, out);
+        send(message, path.address, path.interface, out);
         done += count;
     } while (done < all.size() && --left > 0);
-    send_choices(session, way, parts, out);
-    send_sources(session, way, parts, out);
+    send_choices(session, path, parts, out);
+    send_sources(session, path, parts, out);
 }
 
-void Channel::send_choices(std::uint64_t session, const Way& way, std::size_t parts, Effects& out) {
+void Channel::send_choices(std::uint64_t session, const Path& path, std::size_t parts, Effects& out) {
     for (std::span rest(choices_); !rest.empty() && parts > 0; --parts) {
         const auto part = rest.first(std::min(rest.size(), kChoicesPerMessage));
         Message message;
         message.kind = Kind::choices;
         message.to = session;
         message.choices.assign(part.begin(), part.end());
-        send(std::move(message), way.address, way.interface, out);
+        send(std::move(message), path.address, path.interface, out);
         rest = rest.subspan(part.size());
     }
 }
@@ -480,8 +481,8 @@ void Channel::send_choices(std::uint64_t session, const Way& way, std::size_t pa
 void Channel::send_reports(Time now, Effects& out) {
     sent_ = now;
     for (const auto& known : known_)
-        for (const auto& way : known.member.ways)
-            if (known.session != 0) send_report(now, known.session, 0, way, kMaxRoles, out);
+        for (const auto& path : known.member.paths)
+            if (known.session != 0) send_report(now, known.session, 0, path, kMaxRoles, out);
 }
 
 void Channel::send_multicast_hellos(Effects& out) {
@@ -496,18 +497,18 @@ void Channel::send_hellos(Time now, Effects& out) {
     Message hello;
     hello.ids = ids_for(0);
     for (const auto& known : known_)  // the other directors get reports, which a new session answers, too
-        if (known.session == 0) send(hello, known.best_way().address, known.best_way().interface, out);
+        if (known.session == 0) send(hello, known.best_path().address, known.best_path().interface, out);
     std::vector<IpAddress> targets;
-    for (const auto* list : {&settings_.peers, &settings_.members, &heard_})
+    for (const auto* list : {&settings_.peers, &settings_.members, &advert_senders_})
         for (const auto& address : *list)
             add_once(targets, address, kMaxTargets);
     for (const auto& address : targets) {
-        const bool is_heard = std::ranges::any_of(known_, [&](const Known& known) {
-            return std::ranges::any_of(known.member.ways, [&](const Way& way) {
-                return way.address == address && now - way.heard <= kSilence;
+        const bool is_reached = std::ranges::any_of(known_, [&](const Known& known) {
+            return std::ranges::any_of(known.member.paths, [&](const Path& path) {
+                return path.address == address && now - path.last_seen <= kSilence;
             });
         });
-        if (!is_heard) send(hello, address, "", out);
+        if (!is_reached) send(hello, address, "", out);
     }
 }
 
@@ -520,18 +521,18 @@ std::vector<Member> Channel::members() const {
     return out;
 }
 
-std::vector<HeardChoice> Channel::choices() const {
+std::vector<RemoteChoice> Channel::choices() const {
     std::map<std::uint64_t, std::pair<Choice, std::uint64_t>> best;  // with the id of its director
     for (const auto& known : known_) {
         if (known.member.state != PeerState::present) continue;
         const auto id = known.member.last_report.id;
-        for (const auto& [service, heard] : known.choices) {
-            auto& [choice, by] = best.try_emplace(service, heard.first, id).first->second;
-            if (std::pair(heard.first.rank, by) > std::pair(choice.rank, id))
-                std::tie(choice, by) = std::pair(heard.first, id);
+        for (const auto& [service, reported] : known.choices) {
+            auto& [choice, by] = best.try_emplace(service, reported.first, id).first->second;
+            if (std::pair(reported.first.rank, by) > std::pair(choice.rank, id))
+                std::tie(choice, by) = std::pair(reported.first, id);
         }
     }
-    std::vector<HeardChoice> out;
+    std::vector<RemoteChoice> out;
     for (const auto& [service, entry] : best)
         out.push_back({entry.first, entry.second < report_.id});
     return out;

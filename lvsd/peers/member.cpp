@@ -8,7 +8,7 @@
 namespace lvs::peers {
 namespace {
 
-constexpr Duration kForget = std::chrono::minutes(1);  // ways and roles expire after this much silence
+constexpr Duration kForget = std::chrono::minutes(1);  // paths and roles expire after this much silence
 
 }  // namespace
 
@@ -37,21 +37,21 @@ void Known::begin(std::uint64_t with_session, std::uint64_t with_nonce) {
 }
 
 void Known::record_arrival(Time now, const Arrival& arrival, bool is_answer) {
-    auto& ways = member.ways;
-    auto way = std::ranges::find_if(ways, [&arrival](const Way& known) {
+    auto& paths = member.paths;
+    auto path = std::ranges::find_if(paths, [&arrival](const Path& known) {
         return known.address == arrival.source && known.interface == arrival.interface;
     });
-    member.heard = now;
-    if (way == ways.end()) {
-        if (ways.size() == kMaxWays) ways.erase(std::ranges::min_element(ways, {}, &Way::heard));
-        way = ways.insert(ways.end(), {arrival.source, arrival.interface, {}, {}});
+    member.last_seen = now;
+    if (path == paths.end()) {
+        if (paths.size() == kMaxPaths) paths.erase(std::ranges::min_element(paths, {}, &Path::last_seen));
+        path = paths.insert(paths.end(), {arrival.source, arrival.interface, {}, {}});
     }
-    way->heard = now;
-    if (is_answer) way->answered = now;
+    path->last_seen = now;
+    if (is_answer) path->answered = now;
 }
 
 bool Known::learn(Time now, const Report& report) {
-    const auto number = [](const HeardRole& known) { return known.role.router; };
+    const auto number = [](const RemoteRole& known) { return known.role.router; };
     for (const auto& role : report.roles) {
         const auto place = std::ranges::lower_bound(roles, role.router, {}, number);
         if (place != roles.end() && place->role.router == role.router)
@@ -68,9 +68,9 @@ bool Known::learn(Time now, const Report& report) {
     return true;
 }
 
-bool Known::learn(Time now, std::span<const Choice> heard) {
+bool Known::learn(Time now, std::span<const Choice> reported) {
     bool has_changed = false;
-    for (const auto& choice : heard) {
+    for (const auto& choice : reported) {
         const auto known = choices.find(choice.service);
         if (known == choices.end() && choices.size() == model::kMaxChoices) continue;
         has_changed |= known == choices.end() || known->second.first != choice;
@@ -79,9 +79,9 @@ bool Known::learn(Time now, std::span<const Choice> heard) {
     return has_changed;
 }
 
-bool Known::learn(Time now, std::span<const AdvertSource> heard) {
+bool Known::learn(Time now, std::span<const AdvertSource> reported) {
     bool has_changed = false;
-    for (const auto& source : heard) {
+    for (const auto& source : reported) {
         const auto known = sources.find(source.router);
         if (known == sources.end() && sources.size() == kMaxRoles) continue;
         has_changed |= known == sources.end() || known->second.first != source;
@@ -92,7 +92,7 @@ bool Known::learn(Time now, std::span<const AdvertSource> heard) {
 
 bool Known::lacks_hellos(const std::string& interface) const {
     const auto last = hellos.find(interface);
-    return last == hellos.end() || member.heard - std::max(last->second, member.since) > kSilence;
+    return last == hellos.end() || member.last_seen - std::max(last->second, member.since) > kSilence;
 }
 
 // The last report of a master that has died says "master", too.
@@ -100,8 +100,8 @@ bool Known::is_second_master(std::uint64_t router) const {
     const auto both = std::ranges::find(contests, router, &Contest::router);
     if (both == contests.end()) return false;
     const auto found =
-        std::ranges::lower_bound(roles, router, {}, [](const HeardRole& known) { return known.role.router; });
-    return found != roles.end() && found->heard > both->since;
+        std::ranges::lower_bound(roles, router, {}, [](const RemoteRole& known) { return known.role.router; });
+    return found != roles.end() && found->last_seen > both->since;
 }
 
 bool Known::forget_choices(Time now) {
@@ -109,25 +109,26 @@ bool Known::forget_choices(Time now) {
 }
 
 void Known::forget_old(Time now) {
-    std::erase_if(roles, [now](const HeardRole& role) { return now - role.heard > kForget; });
+    std::erase_if(roles, [now](const RemoteRole& role) { return now - role.last_seen > kForget; });
     std::erase_if(sources, [now](const auto& entry) { return now - entry.second.second > kSilence; });
-    const auto newest = best_way();
-    std::erase_if(member.ways, [&](const Way& way) { return now - way.heard > kForget && way != newest; });
+    const auto newest = best_path();
+    std::erase_if(member.paths, [&](const Path& path) { return now - path.last_seen > kForget && path != newest; });
 }
 
-const Way& Known::best_way() const {
-    return *std::ranges::max_element(member.ways, {}, &Way::heard);
+const Path& Known::best_path() const {
+    return *std::ranges::max_element(member.paths, {}, &Path::last_seen);
 }
 
 bool Known::contest(Time now, std::span<const std::uint64_t> mastered) {
     std::vector<Contest> found;
     member.contested.clear();
-    for (const auto& [role, heard] : roles) {
-        if (role.role != RouterRole::master || now - heard > kSilence || member.state != PeerState::present) continue;
+    for (const auto& [role, last_seen] : roles) {
+        if (role.role != RouterRole::master || now - last_seen > kSilence || member.state != PeerState::present)
+            continue;
         if (!std::ranges::binary_search(mastered, role.router)) continue;
         const auto before = std::ranges::find(contests, role.router, &Contest::router);
         found.push_back(before != contests.end() ? *before : Contest{role.router, now});
-        if (heard - found.back().since >= kContest) member.contested.push_back(role.router);
+        if (last_seen - found.back().since >= kContest) member.contested.push_back(role.router);
     }
     contests = std::move(found);
     return !member.contested.empty();

@@ -25,9 +25,9 @@ private:
 };
 
 struct Known {
-    struct HeardRole {
+    struct RemoteRole {
         Role role;
-        Time heard{};
+        Time last_seen{};
     };
     struct Contest {
         std::uint64_t router = 0;
@@ -40,7 +40,7 @@ struct Known {
     Member member;
     std::uint64_t common_id = 0;        // an id from its last report that made it one of this cluster; 0: none
     std::optional<Time> foreign_since;  // since then its reports have shared nothing with this director
-    std::vector<HeardRole> roles;       // by router
+    std::vector<RemoteRole> roles;      // by router
     std::map<std::uint64_t, std::pair<Choice, Time>> choices;        // by service, with the time of the last message
     std::map<std::uint64_t, std::pair<AdvertSource, Time>> sources;  // by router, likewise
     std::map<std::string, Time> hellos;  // by our interface: when the last one arrived by multicast
@@ -56,12 +56,12 @@ struct Known {
 
     void begin(std::uint64_t with_session, std::uint64_t with_nonce);  // forgets the previous session's state
     void record_arrival(Time now, const Arrival& arrival, bool is_answer);
-    bool learn(Time now, const Report& report);                 // true: the report has changed
-    bool learn(Time now, std::span<const Choice> heard);        // true: one has changed
-    bool learn(Time now, std::span<const AdvertSource> heard);  // true: one has changed
-    bool forget_choices(Time now);                              // true: one was not repeated for kSilence
+    bool learn(Time now, const Report& report);                    // true: the report has changed
+    bool learn(Time now, std::span<const Choice> reported);        // true: one has changed
+    bool learn(Time now, std::span<const AdvertSource> reported);  // true: one has changed
+    bool forget_choices(Time now);                                 // true: one was not repeated for kSilence
     void forget_old(Time now);
-    [[nodiscard]] const Way& best_way() const;                            // the way that was heard most recently
+    [[nodiscard]] const Path& best_path() const;                          // the path that was heard most recently
     [[nodiscard]] bool lacks_hellos(const std::string& interface) const;  // its unicast arrives, but not its multicast
     [[nodiscard]] bool is_second_master(std::uint64_t router) const;      // it has said so again since both are master
     // Updates `contests`. True: a report has confirmed one of them at least kContest after it began.

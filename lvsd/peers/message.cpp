@@ -15,7 +15,7 @@ namespace lvs::peers {
 
 struct Body {  // the members of a Message that follow its header, as far as its kind has them
     std::vector<std::uint64_t> ids;
-    std::optional<bool> hears;
+    std::optional<bool> is_mutual;
     std::optional<Report> report;
     std::optional<Branch> branch;
     std::optional<Sums> sums;
@@ -33,14 +33,14 @@ LVS_PROTO_FIELDS(peers::SyncState, is_on, wants, served, count);
 LVS_PROTO_FIELDS(peers::SpotCheck, asks, samples, answers, missing);
 LVS_PROTO_FIELDS(peers::Announcing, membership, addresses, tables);
 LVS_PROTO_FIELDS(peers::Report, id, name, version, config, config_age, servers_up, servers_total, routers, masters,
-                 obstacle, alert, config_time, conn_sync, unicast, roles, connections, announcing, spot_check);
+                 not_ready_reason, alert, config_time, conn_sync, unicast, roles, connections, announcing, spot_check);
 LVS_PROTO_FIELDS(peers::Branch, number, digits);
 LVS_PROTO_FIELDS(peers::SettingName, object, key);
 LVS_PROTO_FIELDS(peers::Sums::Sum, count, hash);
 LVS_PROTO_FIELDS(peers::Sums, below, first);
 LVS_PROTO_FIELDS(peers::Choice, service, server, rank);
 LVS_PROTO_FIELDS(peers::AdvertSource, router, address, multicast);
-LVS_PROTO_FIELDS(peers::Body, ids, hears, report, branch, sums, choices, sources, is_final);
+LVS_PROTO_FIELDS(peers::Body, ids, is_mutual, report, branch, sums, choices, sources, is_final);
 
 }  // namespace lvs::protobuf
 
@@ -50,7 +50,7 @@ namespace {
 constexpr std::array<std::uint8_t, 4> kMagic{'L', 'V', 'S', 'p'};
 constexpr std::uint8_t kFormat = 2;
 constexpr std::size_t kTag = 40, kTagSize = 32;
-constexpr std::size_t kMaxName = 72, kMaxVersion = 32, kMaxObstacle = 200, kMaxAlert = 128;
+constexpr std::size_t kMaxName = 72, kMaxVersion = 32, kMaxReason = 200, kMaxAlert = 128;
 
 using Tag = std::array<std::uint8_t, kTagSize>;
 
@@ -84,12 +84,12 @@ void limit_text(std::string& text, std::size_t max) {
 void limit(Report& report) {
     limit_text(report.name, kMaxName);
     limit_text(report.version, kMaxVersion);
-    limit_text(report.obstacle, kMaxObstacle);
+    limit_text(report.not_ready_reason, kMaxReason);
     limit_text(report.alert, kMaxAlert);
     limit_size(report.roles, kRolesPerMessage);
     limit_size(report.spot_check.samples, kMaxSamples);
     for (auto& each : report.roles)
-        if (each.role > RouterRole::master) each.role = RouterRole::unable;
+        if (each.role > RouterRole::master) each.role = RouterRole::not_ready;
     if (!report.conn_sync.is_on) {
         report.conn_sync = {};
         report.connections = 0;
@@ -128,7 +128,7 @@ std::string write_body(const Message& message) {
             break;
         case Kind::report:
             body.ids = message.ids;
-            body.hears = message.hears;
+            body.is_mutual = message.is_mutual;
             body.report = message.report;
             break;
         case Kind::ask:
@@ -159,7 +159,7 @@ bool read_body(std::span<const std::uint8_t> bytes, Message& out) {
     if (!body) return false;
     limit(*body);
     out.ids = std::move(body->ids);
-    out.hears = body->hears.value_or(false);
+    out.is_mutual = body->is_mutual.value_or(false);
     if (body->report) out.report = std::move(*body->report);
     if (body->sums) out.sums = std::move(*body->sums);
     out.choices = std::move(body->choices);

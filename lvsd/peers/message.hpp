@@ -53,8 +53,8 @@ struct Message {
     std::uint64_t counter = 0;
     std::uint64_t to = 0;
     std::uint64_t nonce = 0;
-    bool hears = false;  // in a report: the sender hears the receiver on this way
-    Report report;       // in a report; holds at most kRolesPerMessage of the director's roles
+    bool is_mutual = false;  // in a report: the sender hears the receiver on this path
+    Report report;           // in a report; holds at most kRolesPerMessage of the director's roles
     // In a hello or a report: at most kIdsPerMessage of Settings::ids.
     std::vector<std::uint64_t> ids;
     Branch branch;

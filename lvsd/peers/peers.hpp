@@ -27,7 +27,7 @@
 //   - Replayed messages have no effect. An unknown session must return a fresh nonce (challenge) before it is
 //     trusted. Within a session every counter is accepted once. Nothing depends on the clock of another machine: times
 //     are sent as ages.
-//   - A director needs memory for at most kMaxMembers others, with kMaxWays addresses and kMaxRoles roles each.
+//   - A director needs memory for at most kMaxMembers others, with kMaxPaths addresses and kMaxRoles roles each.
 //
 // Files: channel.cpp (the machine), member.cpp (what is known of one director), message.cpp (its bytes), config_digest.cpp
 // (finds the setting in which two configurations differ), bulk_sync.cpp (a director that joins gets the connections),
@@ -59,15 +59,15 @@ inline constexpr Duration kSilence = std::chrono::milliseconds(1300);  // a dire
 // During a failover, two directors are briefly masters of the same router. If it lasts this long, it is a fault.
 inline constexpr Duration kContest = std::chrono::milliseconds(800);
 inline constexpr std::size_t kMaxMembers = 16;
-inline constexpr std::size_t kMaxWays = 8;
+inline constexpr std::size_t kMaxPaths = 8;
 inline constexpr std::size_t kMaxRoles = 2048;
 inline constexpr std::size_t kMaxTargets = 32;  // addresses that get a hello by unicast
 
-enum class RouterRole : std::uint8_t { unable, backup, master };
+enum class RouterRole : std::uint8_t { not_ready, backup, master };
 
 struct Role {
     std::uint64_t router = 0;  // router_id()
-    RouterRole role = RouterRole::unable;
+    RouterRole role = RouterRole::not_ready;
     friend bool operator==(const Role&, const Role&) = default;
 };
 // Identifies a router on all directors, whatever its name and interface. `address`: the lowest virtual address.
@@ -114,7 +114,7 @@ struct Choice {                             // the server of a service with `sel
     Rank rank = Rank::backup;
     friend bool operator==(const Choice&, const Choice&) = default;
 };
-struct HeardChoice : Choice {
+struct RemoteChoice : Choice {
     bool wins_ties = false;  // its director has a lower id than this one
 };
 
@@ -141,7 +141,7 @@ struct Report {            // the state that a director sends to the others
     Duration config_age{};     // the time since its files were changed
     std::uint32_t servers_up = 0, servers_total = 0;
     std::uint32_t routers = 0, masters = 0;  // its virtual routers, and how many of them are master
-    std::string obstacle;                    // why it could not take over; empty: it is ready
+    std::string not_ready_reason;            // why it could not take over; empty: it is ready
     std::string alert{};                     // a problem that needs an operator
     Duration config_time{};                  // when its files were changed, since 1970 by its own clock; 0: not known
     SyncState conn_sync{};
@@ -155,12 +155,12 @@ struct Report {            // the state that a director sends to the others
     friend bool operator==(const Report&, const Report&) = default;
 };
 
-struct Way {  // how a director is reached
+struct Path {  // how a director is reached
     IpAddress address;
     std::string interface;
-    Time heard{};
-    Time answered{};  // when the director last confirmed that it hears us on this way
-    friend bool operator==(const Way&, const Way&) = default;
+    Time last_seen{};
+    Time answered{};  // when the director last confirmed that it hears us on this path
+    friend bool operator==(const Path&, const Path&) = default;
 };
 
 using model::PeerState;
@@ -168,10 +168,10 @@ using model::PeerState;
 struct Member {  // another director
     PeerState state = PeerState::present;
     Time since{};  // when `state` last changed
-    Time heard{};
+    Time last_seen{};
     Report last_report;   // its last report, without `roles` and `config_age`
     Time config_since{};  // when its files were changed, by our clock
-    std::vector<Way> ways;
+    std::vector<Path> paths;
     std::vector<std::uint64_t> contested;  // routers of which both are master, for longer than kContest
     std::optional<Difference> difference;  // between the configurations; absent: none, or not found yet
     bool differs = false;                  // it has another configuration; one old report does not set this
@@ -261,8 +261,8 @@ public:
     void configure(Settings settings);
     // `digest` belongs to the configuration of the next report.
     void set_digest(std::shared_ptr<const ConfigDigest> digest);
-    // Sets this director's report, and sends it if it has changed. `heard`: the senders of VRRP adverts.
-    void set_report(Time now, Report report, std::vector<IpAddress> heard, Effects& out);
+    // Sets this director's report, and sends it if it has changed.
+    void set_report(Time now, Report report, std::vector<IpAddress> advert_senders, Effects& out);
     // Sets this director's choices, at most model::kMaxChoices, and sends them if they have changed.
     void set_choices(Time now, std::vector<Choice> choices, Effects& out);
     void set_routers(Time now, std::vector<OwnRouter> routers, Effects& out);
@@ -275,7 +275,7 @@ public:
     [[nodiscard]] std::vector<Member> members() const;
     // For each service the choice with the highest rank among the present directors, sorted by service. A change causes
     // the notice `changed`.
-    [[nodiscard]] std::vector<HeardChoice> choices() const;
+    [[nodiscard]] std::vector<RemoteChoice> choices() const;
     // The present directors of each of the routers. A change causes the notice `changed`, without a member.
     [[nodiscard]] const std::vector<model::AdvertMember>& advert_members() const { return advert_members_; }
     [[nodiscard]] bool has_pending_handshake() const;         // a director is heard, but has not answered our challenge
@@ -306,11 +306,11 @@ private:
     void on_answer(Time now, const Message& message, Known& from, Effects& out);
 
     void send(Message message, const IpAddress& to, const std::string& interface, Effects& out);
-    void send_to(Known& to, const Message& message, Effects& out);  // by the way it was last heard on
-    void send_report(Time now, std::uint64_t session, std::uint64_t nonce, const Way& way, std::size_t parts,
+    void send_to(Known& to, const Message& message, Effects& out);  // by the path it was last heard on
+    void send_report(Time now, std::uint64_t session, std::uint64_t nonce, const Path& path, std::size_t parts,
                      Effects& out);
-    void send_choices(std::uint64_t session, const Way& way, std::size_t parts, Effects& out);
-    void send_sources(std::uint64_t session, const Way& way, std::size_t parts, Effects& out);
+    void send_choices(std::uint64_t session, const Path& path, std::size_t parts, Effects& out);
+    void send_sources(std::uint64_t session, const Path& path, std::size_t parts, Effects& out);
     void send_reports(Time now, Effects& out);
     void send_reports_soon(Time now, Effects& out);
     void send_multicast_hellos(Effects& out);
@@ -328,8 +328,8 @@ private:
     std::vector<AdvertSource> sources_;
     std::vector<model::AdvertMember> advert_members_;
     Time config_since_{};
-    std::vector<std::uint64_t> mastered_;  // routers of which this director is master, sorted
-    std::vector<IpAddress> heard_;         // the senders of VRRP adverts
+    std::vector<std::uint64_t> mastered_;    // routers of which this director is master, sorted
+    std::vector<IpAddress> advert_senders_;  // the senders of VRRP adverts
     std::vector<Known> known_;
     std::vector<Candidate> candidates_;
     std::vector<IpAddress> answered_;                                  // configured peers that have answered

@@ -208,7 +208,7 @@ DiskChange compare_files(const Bundle& bundle, const std::string& main, std::spa
     for (const auto& change : changes_of(bundle, main)) {
         out.differs = true;
         if (change.loses_edit(known)) out.edited.push_back(change.path);
-        if (const auto added = trial.add(change, main); !added) out.obstacle = to_string(added.error());
+        if (const auto added = trial.add(change, main); !added) out.error = to_string(added.error());
     }
     return out;
 }

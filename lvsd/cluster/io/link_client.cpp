@@ -86,9 +86,9 @@ void LinkClient::listen_after(Duration pause) {
 }
 
 void LinkClient::listen() {
-    if (settings_.port == 0) return set_trouble("");
-    std::string trouble;
-    if (const auto watched = watch_addresses(); !watched) trouble = to_string(watched.error());
+    if (settings_.port == 0) return set_failure("");
+    std::string failure;
+    if (const auto watched = watch_addresses(); !watched) failure = to_string(watched.error());
     auto former = std::exchange(listeners_, {});
     for (const auto& [prefix, interface] : link_addresses(callbacks_.read_addresses(), *settings_.clients)) {
         const std::pair place{Endpoint{prefix.address, settings_.port}, scope_of(prefix.address, interface)};
@@ -97,7 +97,7 @@ void LinkClient::listen() {
         if (auto opened = listen_on(place.first, place.second))
             listeners_.emplace(place, *std::move(opened));
         else
-            trouble = to_string(opened.error());
+            failure = to_string(opened.error());
     }
     send(wire::Accept{settings_.secrets});
     for (const auto& [place, listener] : listeners_) {
@@ -105,8 +105,8 @@ void LinkClient::listen() {
         fds.push_back(copy_of(listener));
         send(wire::Listen{}, std::move(fds));
     }
-    if (!trouble.empty()) listen_after(std::chrono::seconds(1));
-    set_trouble(trouble);
+    if (!failure.empty()) listen_after(std::chrono::seconds(1));
+    set_failure(failure);
 }
 
 void LinkClient::send(const wire::ToLink& message, std::vector<Fd> fds) {
@@ -171,11 +171,11 @@ void LinkClient::on_lost(const std::string& reason) {
     waiting_.clear();
     for (const auto& [id, input] : std::exchange(connections_, {}))
         callbacks_.on_event(Closed{id, reason});
-    set_trouble(process_ && process_->is_failing() ? reason : "");
+    set_failure(process_ && process_->is_failing() ? reason : "");
 }
 
-void LinkClient::set_trouble(const std::string& trouble) {
-    if (std::exchange(trouble_, trouble) != trouble) callbacks_.on_change();
+void LinkClient::set_failure(const std::string& failure) {
+    if (std::exchange(failure_, failure) != failure) callbacks_.on_change();
 }
 
 }  // namespace lvs::cluster

@@ -17,7 +17,7 @@ class LinkClient {
 public:
     struct Callbacks {
         std::function<void(LinkEvent)> on_event;
-        std::function<void()> on_change;  // trouble() has changed
+        std::function<void()> on_change;  // failure() has changed
         std::function<InterfaceAddresses()> read_addresses;
     };
     LinkClient(asio::io_context& loop, std::string program, Callbacks callbacks);
@@ -25,7 +25,7 @@ public:
     void reconcile(const LinkSettings& settings);
     void carry_out(LinkCommand command);
     void stop();
-    [[nodiscard]] const std::string& trouble() const { return trouble_; }  // why nobody can connect; empty: they can
+    [[nodiscard]] const std::string& failure() const { return failure_; }  // why nobody can connect; empty: they can
 
 private:
     void start();
@@ -36,7 +36,7 @@ private:
     [[nodiscard]] Result<void> on_message(std::span<const std::uint8_t> bytes);
     void on_piece(const Received& piece);
     void on_lost(const std::string& reason);
-    void set_trouble(const std::string& trouble);
+    void set_failure(const std::string& failure);
 
     asio::io_context& loop_;
     std::string program_;
@@ -48,7 +48,7 @@ private:
     std::vector<wire::Connect> waiting_;               // for the process to start
     std::map<ConnectionId, std::string> connections_;  // with the beginning of the next message
     asio::steady_timer retry_;
-    std::string trouble_;
+    std::string failure_;
 };
 
 }  // namespace lvs::cluster

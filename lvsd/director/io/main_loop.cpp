@@ -309,7 +309,7 @@ state::Problems MainLoop::driver_problems() const {
     add_error(out, Cause::routers_not_running, routers_failure_);
     add_error(out, Cause::tracker_script, routers_.script_failure());
     add_error(out, Cause::address_conflict, conflicts_.failure());
-    add_error(out, Cause::replication, link_.trouble());
+    add_error(out, Cause::replication, link_.failure());
     add_error(out, Cause::sync, conn_sync_->failure());
     add_error(out, Cause::sync_exposed, conn_sync_->exposure());
     add_error(out, Cause::announce, exports_.failure());

@@ -31,7 +31,7 @@ std::uint64_t id_of(const state::Router& router, const state::RouterInstance& in
 peers::RouterRole role_of(const state::RouterInstance& instance) {
     if (instance.state == state::RouterState::master) return peers::RouterRole::master;
     return instance.state == state::RouterState::backup && !instance.held ? peers::RouterRole::backup
-                                                                          : peers::RouterRole::unable;
+                                                                          : peers::RouterRole::not_ready;
 }
 
 std::string not_ready_reason_of(const state::Router& router) {
@@ -120,17 +120,17 @@ Peer peer_of(const peers::Member& member, const ClusterView& view) {
     out.name = said.name;
     out.state = member.state;
     out.since = wall(member.since);
-    out.last_seen = wall(member.heard);
+    out.last_seen = wall(member.last_seen);
     out.version = said.version;
     out.routers = said.routers;
     out.masters = said.masters;
-    out.not_ready_reason = said.obstacle;
+    out.not_ready_reason = said.not_ready_reason;
     out.alert = said.alert;
     if (said.conn_sync.is_on && out.state == PeerState::present) out.connections = said.connections;
     if (said.config_time != Duration{})
         out.clock_ahead =
             std::chrono::round<std::chrono::seconds>(said.config_time - wall(member.config_since).time_since_epoch());
-    out.ready = out.state == PeerState::present && said.obstacle.empty();
+    out.ready = out.state == PeerState::present && said.not_ready_reason.empty();
     out.servers_up = said.servers_up;
     out.servers_total = said.servers_total;
     // The hash is 0 while a director reports none, as during an apply.
@@ -144,16 +144,16 @@ Peer peer_of(const peers::Member& member, const ClusterView& view) {
         for (const auto& instance : router.instances)
             if (std::ranges::find(member.contested, id_of(router, instance)) != member.contested.end())
                 if (out.contested.empty() || out.contested.back() != router.name) out.contested.push_back(router.name);
-    for (const auto& way : member.ways)
-        out.paths.push_back({way.address, way.interface, wall(way.heard),
-                             way.answered != Time{} && view.now - way.answered <= peers::kSilence});
+    for (const auto& path : member.paths)
+        out.paths.push_back({path.address, path.interface, wall(path.last_seen),
+                             path.answered != Time{} && view.now - path.answered <= peers::kSilence});
     return out;
 }
 
 std::string two_masters(const Peer& peer, const ClusterView& view) {
     std::vector<std::string> hear;
-    for (const auto& way : peer.paths)
-        if (way.is_mutual && std::ranges::find(hear, way.interface) == hear.end()) hear.push_back(way.interface);
+    for (const auto& path : peer.paths)
+        if (path.is_mutual && std::ranges::find(hear, path.interface) == hear.end()) hear.push_back(path.interface);
     const auto same = [](const std::string& text) { return text; };
     std::vector<std::string> deaf;
     for (const auto& router : view.routers)
@@ -206,7 +206,7 @@ void fill_report(peers::Report& report, const state::Snapshot& snapshot) {
             ++report.routers;
             report.masters += role == peers::RouterRole::master ? 1 : 0;
         }
-    report.obstacle = not_ready_reason_of(snapshot);
+    report.not_ready_reason = not_ready_reason_of(snapshot);
     report.announcing = announcing_of(snapshot);
     report.connections = snapshot.daemon.totals.ipvs_connections();
     const auto& alerts = snapshot.daemon.alerts;
@@ -309,7 +309,7 @@ ipvs::RemoteDirectors remote_directors_of(const std::vector<peers::Member>& memb
     ipvs::RemoteDirectors out{.channel = ipvs::RemoteDirectors::Channel::on, .is_complete = true};
     for (const auto& member : members) {
         const bool is_present = member.state == PeerState::present;
-        if (!is_present && now - member.heard > lease + peers::kSilence) continue;
+        if (!is_present && now - member.last_seen > lease + peers::kSilence) continue;
         const auto& unicast = member.last_report.unicast;
         if (unicast) out.unicast.insert(*unicast);
         if (unicast && is_present) out.present.insert(*unicast);
@@ -322,9 +322,9 @@ ipvs::RemoteDirectors remote_directors_of(const std::vector<peers::Member>& memb
 std::vector<cluster::Neighbor> neighbors_of(const std::vector<peers::Member>& members) {
     std::vector<cluster::Neighbor> out;
     for (const auto& member : members)
-        for (const auto& way : member.ways)
-            out.push_back({{member.last_report.id, member.last_report.name, way.address},
-                           way.interface,
+        for (const auto& path : member.paths)
+            out.push_back({{member.last_report.id, member.last_report.name, path.address},
+                           path.interface,
                            member.state == PeerState::present,
                            member.state == PeerState::stopped && member.is_final});
     return out;
@@ -335,7 +335,7 @@ std::vector<Peer> peers_of(const std::vector<peers::Member>& members, const Clus
     for (const auto& member : members) {
         auto peer = peer_of(member, view);
         const bool is_taken = peer.name == view.own.name || std::ranges::find(out, peer.name, &Peer::name) != out.end();
-        const auto address = to_string(member.ways.front().address);
+        const auto address = to_string(member.paths.front().address);
         if (peer.name.empty()) peer.name = address;
         if (is_taken) peer.name += fmt::format(" ({})", address);
         if (member.difference) peer.difference = words_of(*member.difference, view.own.name, peer.name);

@@ -52,10 +52,10 @@ void Driver::configure(Settings settings, std::uint16_t port) {
     arm();
 }
 
-void Driver::set_report(Report report, std::vector<IpAddress> heard) {
+void Driver::set_report(Report report, std::vector<IpAddress> advert_senders) {
     if (!is_running_) return;
     Effects effects;
-    channel_.set_report(monotonic_now(), std::move(report), std::move(heard), effects);
+    channel_.set_report(monotonic_now(), std::move(report), std::move(advert_senders), effects);
     carry_out(effects);
     arm();
 }
@@ -91,10 +91,10 @@ Driver::Port* Driver::port_for(Family family) {
     if (found != ports_.end()) return found->get();
     auto socket = Socket::open(family, number_);
     if (!socket) {
-        trouble_ = to_string(socket.error());
+        failure_ = to_string(socket.error());
         return nullptr;
     }
-    trouble_.clear();
+    failure_.clear();
     watch(ports_.emplace_back(std::make_shared<Port>(loop_, family, std::move(*socket))));
     return ports_.back().get();
 }
@@ -110,8 +110,8 @@ void Driver::watch(const std::shared_ptr<Port>& port) {
     port->watched.async_wait(asio::posix::stream_descriptor::wait_read, on_ready);
 }
 
-void Driver::read(Port& port, std::size_t most) {
-    for (std::size_t i = 0; i < most; ++i) {
+void Driver::read(Port& port, std::size_t max) {
+    for (std::size_t i = 0; i < max; ++i) {
         const auto datagram = port.socket.receive();
         if (!datagram) return;
         Effects effects;

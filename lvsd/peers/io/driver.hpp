@@ -25,21 +25,21 @@ public:
     // Starts the channel, or applies new settings to a running one. The known members are kept.
     void configure(Settings settings, std::uint16_t port);
     void set_digest(std::shared_ptr<const ConfigDigest> digest) { channel_.set_digest(std::move(digest)); }
-    void set_report(Report report, std::vector<IpAddress> heard);
+    void set_report(Report report, std::vector<IpAddress> advert_senders);
     void set_routers(std::vector<OwnRouter> routers);
     void set_choices(std::vector<Choice> choices);  // also while the channel is stopped
     void stop(bool is_final = false);               // sends a bye; configure() starts the channel again
 
     [[nodiscard]] bool is_running() const { return is_running_; }
     [[nodiscard]] const Channel& channel() const { return channel_; }
-    [[nodiscard]] const std::string& trouble() const { return trouble_; }  // why a port cannot be opened, or empty
+    [[nodiscard]] const std::string& failure() const { return failure_; }  // why a port cannot be opened, or empty
 
 private:
     struct Port;
 
     [[nodiscard]] Port* port_for(Family family);
     void watch(const std::shared_ptr<Port>& port);
-    void read(Port& port, std::size_t most);
+    void read(Port& port, std::size_t max);
     void carry_out(const Effects& effects);
     void arm();
     void on_timer();
@@ -51,7 +51,7 @@ private:
     std::uint16_t number_ = 0;
     std::vector<std::shared_ptr<Port>> ports_;
     asio::steady_timer timer_;
-    std::string trouble_;
+    std::string failure_;
     bool is_running_ = false;
 };
 

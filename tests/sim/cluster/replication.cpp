@@ -120,7 +120,7 @@ void Daemon::read_config(const director::ReadConfig& read) {
         out.disk.differs = files->hash != host_.files->hash;
         if (read.known && out.disk.differs && std::ranges::count(*read.known, host_.files->hash) == 0)
             out.disk.edited = {"lvsd.toml"};
-        if (read.known && out.disk.differs && host_.disk == Host::Disk::full) out.disk.obstacle = "write: no space";
+        if (read.known && out.disk.differs && host_.disk == Host::Disk::full) out.disk.error = "write: no space";
         handle(std::move(out));
     });
 }

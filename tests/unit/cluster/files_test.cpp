@@ -77,7 +77,7 @@ TEST_F(FilesTest, IfOneFileCannotBeWrittenNoneChanges) {
     write("plain", "no directory");
     const Bundle bundle{{{"", "new"}, {"plain/x.toml", "x"}}, {}};
     const std::array known{hash_of("old")};
-    EXPECT_NE(compare_files(bundle, main, known).obstacle.find("plain/x.toml"), std::string::npos);
+    EXPECT_NE(compare_files(bundle, main, known).error.find("plain/x.toml"), std::string::npos);
     EXPECT_FALSE(install_files(bundle, main, known, folder));
     EXPECT_EQ(read("lvsd.toml"), "old");
 }

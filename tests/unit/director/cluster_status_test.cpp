@@ -36,9 +36,9 @@ struct ClusterStatus : testing::Test {
         member.last_report.id = 2;
         member.last_report.name = "lb-b";
         member.last_report.routers = 1;
-        member.heard = kNow;
-        member.ways = {{*IpAddress::parse("10.0.0.3"), "eth1", kNow, kNow},
-                       {*IpAddress::parse("192.0.2.3"), "eth0", kNow, {}}};
+        member.last_seen = kNow;
+        member.paths = {{*IpAddress::parse("10.0.0.3"), "eth1", kNow, kNow},
+                        {*IpAddress::parse("192.0.2.3"), "eth0", kNow, {}}};
         routers = {{"web", "eth0", 51, {instance_of(state::RouterState::master)}}};
     }
     [[nodiscard]] ClusterView view() const { return {kNow, 0, own, kNow - 20min, routers}; }
@@ -65,7 +65,7 @@ TEST_F(ClusterStatus, AHealthyPairNeedsOneLine) {
 }
 
 TEST_F(ClusterStatus, WhatIsDifferentIsSaid) {
-    member.last_report.obstacle = "web waits for its link";
+    member.last_report.not_ready_reason = "web waits for its link";
     member.last_report.servers_up = 1;
     member.last_report.version = "2";
     EXPECT_EQ(
@@ -97,15 +97,15 @@ TEST_F(ClusterStatus, TwoMastersAreExplainedByTheNetworks) {
     member.contested = {peers::router_id(51, *IpAddress::parse("192.0.2.10"))};
     EXPECT_THAT(peer().contested, ElementsAre("web"));
     EXPECT_THAT(warnings(), ElementsAre("TWO MASTERS: lb-a and lb-b reach each other on eth1 but not on eth0"));
-    member.ways[1].answered = kNow;
+    member.paths[1].answered = kNow;
     EXPECT_THAT(warnings(),
                 ElementsAre("TWO MASTERS: lb-a and lb-b reach each other on eth1, eth0 but get no adverts of "
                             "web (does a firewall drop VRRP, IP protocol 112?)"));
     const auto event = event_of(NoticeKind::contested, peer(), view());
     EXPECT_EQ(event->level, Level::error);
     EXPECT_EQ(event->id->name, ev::two_masters.name);
-    for (auto& way : member.ways)
-        way.answered = {};
+    for (auto& path : member.paths)
+        path.answered = {};
     EXPECT_THAT(warnings(), ElementsAre("TWO MASTERS: lb-a hears lb-b, but lb-b does not hear lb-a"));
 }
 
@@ -125,7 +125,7 @@ TEST_F(ClusterStatus, TheReportSaysWhyThisDirectorCannotTakeOver) {
     const auto not_ready_reason = [&] {
         sum_up(snapshot);
         fill_report(report, snapshot);
-        return report.obstacle;
+        return report.not_ready_reason;
     };
     EXPECT_EQ(not_ready_reason(), "");
     EXPECT_THAT(report.roles, ElementsAre(peers::Role{peers::router_id(51, *IpAddress::parse("192.0.2.10")),
@@ -168,7 +168,7 @@ TEST(ClusterWishes, EndWithTheirDirector) {
     for (auto& member : members) {
         member.last_report.conn_sync.is_on = true;
         member.state = peers::PeerState::gone;
-        member.heard = last_seen;
+        member.last_seen = last_seen;
     }
     const auto restarting = remote_directors_of(members, last_seen + lease, lease);
     EXPECT_TRUE(restarting.has_multicast && restarting.unicast.size() == 1 && restarting.present.empty());

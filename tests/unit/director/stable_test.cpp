@@ -34,7 +34,7 @@ std::string recorded(const std::string& name, std::string_view present) {
     std::ifstream file(LVSD_STABLE_BYTES);
     for (std::string key, hex; file >> key >> hex;)
         if (key == name + ":") return cluster::from_hex(hex).value();
-    ADD_FAILURE() << "not recorded:\n" << name << ": " << cluster::to_hex(present);
+    ADD_FAILURE() << "not recorded:\n" << name << ": " << to_hex(present);
     return std::string(present);
 }
 
@@ -46,7 +46,7 @@ void expect_stable(const std::string& name, const T& value) {
     for (const auto& bytes : {former, present + bytes_field(900, "a later field")}) {
         auto read = cluster::decode<T>(bytes).value();
         if constexpr (requires { read.unknown; }) read.unknown = {};
-        EXPECT_EQ(cluster::to_hex(cluster::encode(read)), cluster::to_hex(present));
+        EXPECT_EQ(to_hex(cluster::encode(read)), to_hex(present));
     }
 }
 
@@ -57,7 +57,7 @@ void expect_same(const std::string& name, const T& value) {
     WireWriter out(bytes);
     Codec<Rules>::write(out, value);
     const std::string present(bytes.begin(), bytes.end());
-    EXPECT_EQ(cluster::to_hex(present), cluster::to_hex(recorded(name, present))) << name;
+    EXPECT_EQ(to_hex(present), to_hex(recorded(name, present))) << name;
 }
 
 template <class T>
@@ -121,7 +121,7 @@ peers::Message some_message(peers::Kind kind) {
     if (kind == choices) out.choices = {{5, 6, peers::Rank::former_master}};
     if (kind == sources) out.sources = {{5, kSix, model::Multicast::dropped}};
     out.is_final = kind == bye;
-    out.hears = kind == report;
+    out.is_mutual = kind == report;
     if (kind == report)
         out.report = {5,
                       "lb-a",

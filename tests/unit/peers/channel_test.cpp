@@ -22,7 +22,7 @@ struct Node {
     std::unique_ptr<Channel> channel;
     Report report;
     std::vector<std::uint64_t> ids{kRouter};
-    std::vector<IpAddress> heard;  // by VRRP
+    std::vector<IpAddress> advert_senders;  // by VRRP
     std::vector<Notice> told;
     std::vector<std::vector<std::uint8_t>> sent;
     [[nodiscard]] int count(NoticeKind kind) const {
@@ -56,7 +56,7 @@ protected:
     }
     void say(Node& node) {
         Effects effects;
-        node.channel->set_report(now_, node.report, node.heard, effects);
+        node.channel->set_report(now_, node.report, node.advert_senders, effects);
         carry(node, effects);
     }
     void run(Duration time) {
@@ -122,15 +122,15 @@ TEST_F(Peers, TwoDirectorsFindEachOther) {
     auto& a = add("lb-a");
     auto& b = add("lb-b");
     b.report.servers_up = 3;
-    b.report.obstacle = "web waits: link";
+    b.report.not_ready_reason = "web waits: link";
     say(b);
     run(kSecond);
     EXPECT_EQ(only(a).last_report.name, "lb-b");
     EXPECT_EQ(only(a).last_report.servers_up, 3U);
-    EXPECT_EQ(only(a).last_report.obstacle, "web waits: link");
+    EXPECT_EQ(only(a).last_report.not_ready_reason, "web waits: link");
     EXPECT_EQ(only(b).last_report.name, "lb-a");
     EXPECT_EQ(a.count(NoticeKind::present), 1);
-    EXPECT_GT(only(a).ways.at(0).answered, Time{}) << "each knows that the other one hears it";
+    EXPECT_GT(only(a).paths.at(0).answered, Time{}) << "each knows that the other one hears it";
 }
 
 TEST_F(Peers, AKnownDirectorAnswersAtEveryAddressItIsHeardFrom) {
@@ -307,7 +307,7 @@ TEST_F(Peers, TheKeyOfAnotherClusterIsNoWarning) {
     auto& c = add("lb-c", "other");
     run(kSecond);
     EXPECT_EQ(a.channel->wrong_key(now_), std::nullopt);
-    a.heard = {c.address};
+    a.advert_senders = {c.address};
     say(a);
     run(kSecond);
     EXPECT_EQ(a.channel->wrong_key(now_), c.address) << "it sends adverts for our virtual router";
@@ -350,7 +350,7 @@ TEST_F(Peers, TheMasterOfOurRouterCountsEvenWithOtherAddresses) {
     auto& a = add("lb-a");
     auto& b = add("lb-b");
     reload(b, {7});
-    b.heard = {a.address};
+    b.advert_senders = {a.address};
     say(b);
     run(3 * kSecond);
     EXPECT_EQ(only(a).state, State::present);
@@ -394,8 +394,8 @@ TEST_F(Peers, TwoMastersAreToldWhenItLasts) {
     for (auto* node : {&a, &b}) {
         EXPECT_THAT(only(*node).contested, testing::ElementsAre(kRouter));
         EXPECT_EQ(node->count(NoticeKind::contested), 1);
-        for (const auto& way : only(*node).ways)
-            EXPECT_EQ(now_ - way.answered <= kSilence, way.interface == "eth1") << way.interface;
+        for (const auto& path : only(*node).paths)
+            EXPECT_EQ(now_ - path.answered <= kSilence, path.interface == "eth1") << path.interface;
     }
     b.report.roles = {{kRouter, RouterRole::backup}};
     say(b);

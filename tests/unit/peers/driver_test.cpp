@@ -17,11 +17,11 @@ TEST(PeerDriver, AConfiguredPeerGetsHellosOverUdp) {
     Driver driver(loop, [](const Notice&) {});
     driver.configure({.key = "key", .links = {}, .peers = {*IpAddress::parse("127.0.0.1")}}, kPort);
     for (const auto end = monotonic_now() + kPatience;
-         !driver.trouble().empty() || driver.channel().next() == Time{};) {
+         !driver.failure().empty() || driver.channel().next() == Time{};) {
         ASSERT_LT(monotonic_now(), end);
         loop.run_one_for(std::chrono::milliseconds(100));
     }
-    EXPECT_EQ(driver.trouble(), "");
+    EXPECT_EQ(driver.failure(), "");
     // Its own hello comes back and is no other director.
     loop.run_for(std::chrono::milliseconds(100));
     EXPECT_TRUE(driver.channel().members().empty());
@@ -37,11 +37,11 @@ TEST(PeerDriver, APortThatIsInUseIsTold) {
     asio::io_context loop;
     Driver driver(loop, [](const Notice&) {});
     driver.configure({.key = "", .links = {}, .peers = {*IpAddress::parse("127.0.0.1")}}, kPort);
-    for (const auto end = monotonic_now() + kPatience; driver.trouble().empty();) {
+    for (const auto end = monotonic_now() + kPatience; driver.failure().empty();) {
         ASSERT_LT(monotonic_now(), end);
         loop.run_one_for(std::chrono::milliseconds(100));
     }
-    EXPECT_EQ(driver.trouble(), "open UDP port 38850 (IPv4): Address already in use");
+    EXPECT_EQ(driver.failure(), "open UDP port 38850 (IPv4): Address already in use");
 }
 
 }  // namespace

@@ -18,7 +18,7 @@ Message sample(Kind kind) {
     out.to = 3;
     out.nonce = 9;
     if (kind == Kind::report) {
-        out.hears = true;
+        out.is_mutual = true;
         out.report = {.id = 99,
                       .name = "lb-b",
                       .version = "0.1.0",
@@ -28,8 +28,8 @@ Message sample(Kind kind) {
                       .servers_total = 4,
                       .routers = 2,
                       .masters = 1,
-                      .obstacle = "web waits: link",
-                      .roles = {{5, RouterRole::master}, {6, RouterRole::unable}},
+                      .not_ready_reason = "web waits: link",
+                      .roles = {{5, RouterRole::master}, {6, RouterRole::not_ready}},
                       .spot_check = SpotCheck{1, {2, 3}, 4, 5}};
     }
     if (kind == Kind::hello || kind == Kind::report) out.ids = {5, 6};
@@ -54,7 +54,7 @@ TEST(PeerMessage, EveryKindIsReadAsItWasWritten) {
 TEST(PeerMessage, AnnouncedAddressesGiveWayToManyRoles) {
     auto message = sample(Kind::report);
     auto& report = message.report;
-    report.name = report.version = report.obstacle = report.alert = std::string(500, 'x');
+    report.name = report.version = report.not_ready_reason = report.alert = std::string(500, 'x');
     report.config_time = std::chrono::hours(1);
     report.conn_sync.is_on = true;
     report.unicast = IpAddress::parse("2001:db8::1");
@@ -87,7 +87,7 @@ TEST(PeerMessage, TheLargestReportFits) {
     auto message = sample(Kind::report);
     message.report.name.assign(500, 'n');
     message.report.version.assign(500, 'v');
-    message.report.obstacle.assign(500, 'o');
+    message.report.not_ready_reason.assign(500, 'o');
     auto& report = message.report;
     report.alert.assign(500, 'a');
     report.config_age = report.config_time = Duration::max();

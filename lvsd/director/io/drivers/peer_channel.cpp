@@ -47,7 +47,7 @@ void PeerChannel::configure(const model::Config& config, const Files& files, con
     digest_ = digest->hash();
     if (config.announcing.table && report_.announcing.membership == peers::Membership::none)
         report_.announcing.membership = peers::Membership::starting;
-    if (report_.roles.empty() && !report_.has_connections()) report_.obstacle = "it is starting";
+    if (report_.roles.empty() && !report_.has_connections()) report_.not_ready_reason = "it is starting";
     driver_.set_digest(digest);
     advert_senders_.clear();
     if (failure_.empty()) start(cluster);
@@ -169,8 +169,8 @@ state::Problems PeerChannel::problems() const {
     const auto& channel = driver_.channel();
     const auto about = view(0);
     auto out = problems_of(peers_of(channel.members(), about), about);
-    if (!driver_.trouble().empty())
-        out.push_back({Cause::cluster_link, "the cluster link does not work: " + driver_.trouble()});
+    if (!driver_.failure().empty())
+        out.push_back({Cause::cluster_link, "the cluster link does not work: " + driver_.failure()});
     if (const auto address = channel.wrong_key(about.now))
         out.push_back({.cause = Cause::other_key, .subject = to_string(*address)});
     if (about.now - started_ <= kFirstAnswer) return out;
