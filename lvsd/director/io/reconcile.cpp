@@ -6,6 +6,7 @@
 
 #include "lvsd/base/log.hpp"
 #include "lvsd/base/messages.hpp"
+#include "lvsd/base/overloaded.hpp"
 #include "lvsd/director/io/main_loop.hpp"
 #include "lvsd/director/status/event_of.hpp"
 #include "lvsd/runtime/fd_link.hpp"
@@ -192,33 +193,37 @@ void MainLoop::end_loop() {
 // ---- effects ----------------------------------------------------------------------------------------------
 
 void MainLoop::carry_out(Effect& effect) {
-    if (auto* one = std::get_if<Emit>(&effect)) emit(std::move(one->event), one->when);
-    if (const auto* many = std::get_if<EmitChanges>(&effect)) backlog_.add(monotonic_now(), many->changes);
-    if (const auto* line = std::get_if<LogWarning>(&effect)) log(Level::warning, ev::reload, to_string(line->warning));
-    if (const auto* read = std::get_if<ReadConfig>(&effect)) config_reader_.read(*read, *desired().files);
-    if (auto* write = std::get_if<WriteFiles>(&effect)) cluster_files_.write(std::move(*write));
-    if (auto* command = std::get_if<cluster::LinkCommand>(&effect)) link_.carry_out(std::move(*command));
-    if (const auto* lookup = std::get_if<LookUp>(&effect)) checks_->resolve(*lookup);
-    if (const auto* read = std::get_if<ReadHost>(&effect)) read_host(*read);
-    if (std::holds_alternative<ReadTable>(effect)) kernel_->read_table();
-    if (auto* read = std::get_if<ReadServices>(&effect))
-        kernel_->reconciler().reconcile_services(std::move(read->keys));
-    if (const auto* run = std::get_if<RunChecks>(&effect)) checks_->workers().run_now(run->ids);
-    if (const auto* steer = std::get_if<Steer>(&effect)) routers_.steer(*steer);
-    if (const auto* garp = std::get_if<SendGarp>(&effect)) routers_.send_garp(garp->router);
-    if (auto* list = std::get_if<ListSessions>(&effect))
-        sessions_.list(std::move(list->departures), desired().kernel.value.source_nat.has_value());
-    if (std::holds_alternative<ResetSessions>(effect)) sessions_.reset();
-    if (std::holds_alternative<KillOrphanedProxies>(effect))
-        proxy_processes_.kill_former([this](std::uint32_t pid) { return !proxy_.shares_memory_with(pid); });
-    if (const auto* send = std::get_if<SendConnections>(&effect)) {
-        const auto done = [this, id = send->id](const std::string& error) { handle(ConnectionsSent{id, error}); };
-        send->verifies ? conn_sync_->send_and_verify(done) : conn_sync_->send_all([done] { done({}); });
-    }
-    if (const auto* reply = std::get_if<Reply>(&effect)) {
-        publisher_.expire();  // the caller's next request gets a new snapshot
-        callers_.extract(reply->id).mapped()(reply->answer);
-    }
+    const Overloaded handlers{
+        [this](Emit& one) { emit(std::move(one.event), one.when); },
+        [this](EmitChanges& many) { backlog_.add(monotonic_now(), many.changes); },
+        [](LogWarning& line) { log(Level::warning, ev::reload, to_string(line.warning)); },
+        [this](ReadConfig& read) { config_reader_.read(read, *desired().files); },
+        [this](WriteFiles& write) { cluster_files_.write(std::move(write)); },
+        [this](cluster::LinkCommand& command) { link_.carry_out(std::move(command)); },
+        [this](LookUp& lookup) { checks_->resolve(lookup); },
+        [this](ReadHost& read) { read_host(read); },
+        [this](ReadTable&) { kernel_->read_table(); },
+        [this](ReadServices& read) { kernel_->reconciler().reconcile_services(std::move(read.keys)); },
+        [this](RunChecks& run) { checks_->workers().run_now(run.ids); },
+        [this](Steer& steer) { routers_.steer(steer); },
+        [this](SendGarp& garp) { routers_.send_garp(garp.router); },
+        [this](ListSessions& list) {
+            sessions_.list(std::move(list.departures), desired().kernel.value.source_nat.has_value());
+        },
+        [this](ResetSessions&) { sessions_.reset(); },
+        [this](KillOrphanedProxies&) {
+            proxy_processes_.kill_former([this](std::uint32_t pid) { return !proxy_.shares_memory_with(pid); });
+        },
+        [this](SendConnections& send) {
+            const auto done = [this, id = send.id](const std::string& error) { handle(ConnectionsSent{id, error}); };
+            send.verifies ? conn_sync_->send_and_verify(done) : conn_sync_->send_all([done] { done({}); });
+        },
+        [this](Reply& reply) {
+            publisher_.expire();  // the caller's next request gets a new snapshot
+            callers_.extract(reply.id).mapped()(reply.answer);
+        },
+    };
+    std::visit(handlers, effect);
 }
 
 // The drivers that have no timer of their own try again, too.

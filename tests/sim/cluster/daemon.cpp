@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/base/overloaded.hpp"
 #include "lvsd/director/status/cluster_status.hpp"
 #include "lvsd/engine/convert.hpp"
 #include "lvsd/runner/resolver.hpp"
@@ -308,48 +309,60 @@ void Daemon::stop_drivers() {
 // ---- effects ----------------------------------------------------------------------------------------------
 
 void Daemon::carry_out(Effect& effect) {
-    if (const auto* emit = std::get_if<Emit>(&effect)) world_.say(&host_, emit->event.message);
-    if (const auto* read = std::get_if<ReadConfig>(&effect)) read_config(*read);
-    if (const auto* write = std::get_if<WriteFiles>(&effect)) write_files(*write);
-    if (const auto* command = std::get_if<cluster::LinkCommand>(&effect)) world_.use_link(host_, *command);
-    if (const auto* lookup = std::get_if<LookUp>(&effect)) resolve(*lookup);
-    if (const auto* read = std::get_if<ReadHost>(&effect))
-        handle(HostFacts{.full_nat = full_nat_facts(host_, *read->config)});
-    if (std::holds_alternative<ReadTable>(effect))
-        after(world_.delay(5ms), [this] { handle(TableFound{counted_table(host_, std::nullopt)}); });
-    if (auto* read = std::get_if<ReadServices>(&effect)) {
-        ipvs::Effects effects;
-        reconcile_->reconcile_services(world_.now, std::move(read->keys), effects);
-        perform(effects);
-    }
-    if (const auto* run = std::get_if<RunChecks>(&effect))
-        after(world_.delay(300ms), [this, ids = run->ids] {
-            if (world_.delay(1s) > 500ms)  // one failed run does not change the health
-                for (const auto id : ids)
-                    handle(CheckRun{id, {world_.now, false}, {}});
-            after(world_.delay(2s), [this, ids] { run_checks(ids); });
-        });
-    if (const auto* list = std::get_if<ListSessions>(&effect))
-        after(world_.delay(20ms), [this, departures = list->departures] {
-            for (const auto& [departure, forward] : departures)
-                host_.listed.insert(departure);
-            handle(SessionsListed{});
-        });
-    if (const auto* steer = std::get_if<Steer>(&effect)) {
-        const std::array<vrrp::Input, 3> inputs{vrrp::Hold{}, vrrp::Release{}, vrrp::Failover{}};
-        for (const auto& [election, router] : host_.routers)
-            if (router.name == steer->router)
-                world_.steer(host_, election, inputs.at(static_cast<std::size_t>(steer->action)));
-    }
-    if (const auto* send = std::get_if<SendConnections>(&effect))
-        after(world_.delay(500ms), [this, id = send->id] { handle(ConnectionsSent{id, ""}); });
-    if (const auto* reply = std::get_if<Reply>(&effect)) {
-        const auto caller = callers_.extract(reply->id);
-        if (!caller) world_.fail(host_, "a command got two replies");
-        if (world_.with_transcript)
-            world_.say(&host_, "reply: " + reply->answer.error_text + reply->answer.text.substr(0, 200));
-        if (caller.mapped()) caller.mapped()(reply->answer);
-    }
+    const Overloaded handlers{
+        [this](Emit& emit) { world_.say(&host_, emit.event.message); },
+        [this](ReadConfig& read) { read_config(read); },
+        [this](WriteFiles& write) { write_files(write); },
+        [this](cluster::LinkCommand& command) { world_.use_link(host_, command); },
+        [this](LookUp& lookup) { resolve(lookup); },
+        [this](ReadHost& read) { handle(HostFacts{.full_nat = full_nat_facts(host_, *read.config)}); },
+        [this](ReadTable&) {
+            after(world_.delay(5ms), [this] { handle(TableFound{counted_table(host_, std::nullopt)}); });
+        },
+        [this](ReadServices& read) {
+            ipvs::Effects effects;
+            reconcile_->reconcile_services(world_.now, std::move(read.keys), effects);
+            perform(effects);
+        },
+        [this](RunChecks& run) {
+            after(world_.delay(300ms), [this, ids = run.ids] {
+                if (world_.delay(1s) > 500ms)  // one failed run does not change the health
+                    for (const auto id : ids)
+                        handle(CheckRun{id, {world_.now, false}, {}});
+                after(world_.delay(2s), [this, ids] { run_checks(ids); });
+            });
+        },
+        [this](ListSessions& list) {
+            after(world_.delay(20ms), [this, departures = list.departures] {
+                for (const auto& [departure, forward] : departures)
+                    host_.listed.insert(departure);
+                handle(SessionsListed{});
+            });
+        },
+        [this](Steer& steer) {
+            const std::array<vrrp::Input, 3> inputs{vrrp::Hold{}, vrrp::Release{}, vrrp::Failover{}};
+            for (const auto& [election, router] : host_.routers)
+                if (router.name == steer.router)
+                    world_.steer(host_, election, inputs.at(static_cast<std::size_t>(steer.action)));
+        },
+        [this](SendConnections& send) {
+            after(world_.delay(500ms), [this, id = send.id] { handle(ConnectionsSent{id, ""}); });
+        },
+        [this](Reply& reply) {
+            const auto caller = callers_.extract(reply.id);
+            if (!caller) world_.fail(host_, "a command got two replies");
+            if (world_.with_transcript)
+                world_.say(&host_, "reply: " + reply.answer.error_text + reply.answer.text.substr(0, 200));
+            if (caller.mapped()) caller.mapped()(reply.answer);
+        },
+        // The simulated world does not notice these.
+        [](EmitChanges&) {},
+        [](LogWarning&) {},
+        [](SendGarp&) {},
+        [](ResetSessions&) {},
+        [](KillOrphanedProxies&) {},
+    };
+    std::visit(handlers, effect);
 }
 
 void Daemon::resolve(const LookUp& lookup) {
