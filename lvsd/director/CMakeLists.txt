@@ -4,6 +4,7 @@ lvs_apart(items.cpp)  # the other files must not see the templates of lvsd/clust
 lvs_library(lvs_director certificates.cpp commands.cpp derive.cpp director.cpp full_nat.cpp handoff.cpp host_names.cpp items.cpp
     named_checks.cpp phases.cpp proxy/outliers.cpp proxy/proxied_services.cpp reload.cpp replies.cpp self_check.cpp
     address_conflicts.cpp choices.cpp closing.cpp cluster.cpp cluster_commands.cpp rollouts.cpp server_orders.cpp
+    cluster_agent.cpp cluster_requests.cpp handoff_writer.cpp
     tls/acme_orders.cpp tls/derive.cpp tls/shared_files.cpp tls/ticket_keys.cpp tls/tls.cpp
     status/check_command.cpp status/failed_clients.cpp
     status/cluster_status.cpp status/event_of.cpp status/kernel_status.cpp status/snapshot.cpp status/traffic.cpp)

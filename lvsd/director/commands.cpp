@@ -13,7 +13,12 @@
 namespace lvs::director {
 namespace {
 
-// These commands wait in the queue of reloads. Any other one needs a Director::run().
+template <class C>
+constexpr bool kIsForCluster = requires(ClusterRequests& requests, const C& command, Effects& out) {
+    requests.run(Time{}, RequestId{}, command, out);
+};
+
+// These commands wait in the queue of reloads. Any other one needs a run() in Director or in ClusterRequests.
 template <class C>
 constexpr bool kIsReload =
     std::same_as<C, dbus::Plan> || std::same_as<C, dbus::Apply> || std::same_as<C, dbus::Rollback>;
@@ -38,7 +43,10 @@ void Director::run_commands(Time now, const Observed& observed) {
     for (const auto& request : std::exchange(requests_, {})) {
         const Call call{request.id, observed, request.addresses};
         const auto run_it = [&]<class C>(const C& command) {
-            if constexpr (!kIsReload<C>) this->run(now, call, command);
+            if constexpr (kIsForCluster<C>)
+                cluster_requests_.run(now, call.id, command, effects());
+            else if constexpr (!kIsReload<C>)
+                this->run(now, call, command);
         };
         std::visit(run_it, request.command);
     }
@@ -82,7 +90,7 @@ void Director::steer(Time now, RequestId id, const dbus::OverrideRouter& command
     const bool releases = command.action == dbus::RouterAction::release;
     const auto& config = engine_.config();
     const bool is_known = std::ranges::count(config.routers, router, &model::VirtualRouter::name) != 0;
-    if (!is_known && !(releases && handoff_.held.contains(router)))
+    if (!is_known && !(releases && handoff_->held.contains(router)))
         return refuse_call(id, ErrorName::no_such_router, "there is no virtual router " + router);
     if (!desired_.is_serving() || (is_known && !observed.routers_run))
         return refuse_call(id, ErrorName::not_ready, "the virtual routers are not started yet");
@@ -90,8 +98,14 @@ void Director::steer(Time now, RequestId id, const dbus::OverrideRouter& command
     add(Steer{router, holds ? hold : releases ? release : failover});
     emit(now, router_command_event(router, action));
     if (!holds && !releases) return add(Reply{id, router_answer(router, action, true)});
-    for (const auto& name : group_of(config, router))
-        is_handoff_new_ |= holds ? handoff_.held.insert(name).second : handoff_.held.erase(name) != 0;
+    auto held = handoff_->held;
+    for (const auto& name : group_of(config, router)) {
+        if (holds)
+            held.insert(name);
+        else
+            held.erase(name);
+    }
+    handoff_.set(&Handoff::held, held);
     reply_when_stored(now, id, router_answer(router, action, true), router_answer(router, action, false));
 }
 
@@ -111,7 +125,7 @@ void Director::run(Time now, const Call& call, const dbus::Join&) {
 
 void Director::change_membership(Time now, RequestId id, bool leaves) {
     const auto& announcing = engine_.config().announcing;
-    if (!announcing.table && (leaves || !handoff_.has_left))
+    if (!announcing.table && (leaves || !handoff_->has_left))
         return refuse_call(id, ErrorName::invalid_argument,
                            "this director announces nothing: there is no `table` in [announce]");
     if (stop_) return refuse_call(id, ErrorName::not_ready, "lvsd is stopping");
@@ -119,7 +133,7 @@ void Director::change_membership(Time now, RequestId id, bool leaves) {
     emit(now,
          events::daemon_event(ev::override_changed, Level::notice, "this director: " + action, {{"override", action}}));
     leaves ? announcer_.leave(now, announcing.leave_timeout) : announcer_.join();
-    is_handoff_new_ |= std::exchange(handoff_.has_left, leaves) != leaves;
+    handoff_.set(&Handoff::has_left, leaves);
     reply_when_stored(now, id, member_answer(action, true), member_answer(action, false));
 }
 
@@ -131,17 +145,7 @@ void Director::refuse_call(RequestId id, ErrorName error, std::string text) {
 
 void Director::reply_when_stored(Time now, RequestId id, dbus::Answer stored, dbus::Answer not_stored) {
     ++sources_.commands;
-    unstored_.push_back({id, std::move(stored), std::move(not_stored), now + kStoreTimeout});
-}
-
-void Director::send_replies(Time now) {
-    for (auto& waiting : unstored_)
-        if (waiting.serial == 0) waiting.serial = handoff_.serial;
-    for (; !unstored_.empty(); unstored_.pop_front()) {
-        auto& [id, stored, not_stored, deadline, serial] = unstored_.front();
-        if (store_.answered < serial && now < deadline) break;
-        add(Reply{id, std::move(store_.written >= serial ? stored : not_stored)});
-    }
+    handoff_.reply_when_stored(now, id, std::move(stored), std::move(not_stored));
 }
 
 void Director::refuse_all() {
@@ -154,7 +158,7 @@ void Director::refuse_all() {
         add(Reply{id, refusal});
     for (const auto& each : std::exchange(rollouts_, {}))
         add(Reply{each.id, each.rollout.is_committed() ? rollout_answer(each.own, each.rollout) : refusal});
-    answer_waiting(Time::max());
+    cluster_requests_.answer_all(last_step_, effects());
 }
 
 }  // namespace lvs::director

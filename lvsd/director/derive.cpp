@@ -95,7 +95,7 @@ void Director::derive(Time now, const Observed& observed) {
         derive_trackers(now, observed);
         derive_exports(now, observed);
         if (sources_.reloads != derived_.reloads || desired_.routers.generation == 0)
-            desired_.routers.replace({routers_of(engine_.config()), handoff_.held});
+            desired_.routers.replace({routers_of(engine_.config()), handoff_->held});
     }
     if (desired_.is_ending() && !desired_.ending.detaches)  // this also withdraws the routes of a former lvsd
         desired_.exports.set({.table = desired_.warden.value.value_or(warden::WardenConfig{}).table});
@@ -127,7 +127,7 @@ void Director::derive_from_config() {
         const bool binds_late = has_routes_ || !needs_ipvs_ ? engine_.binds_late() : false;
         // Open connections need the table of nftables even after a reload has removed their rules.
         const bool has_table = !full_nat_.source_nat.sources.empty() ||
-                               (host_.full_nat.is_stock() && handoff_.sysctls.contains(ipvs::kConntrack));
+                               (host_.full_nat.is_stock() && handoff_->sysctls.contains(ipvs::kConntrack));
         desired_.kernel.set(
             {.is_used = needs_ipvs_ || binds_late,
              .sysctls = {.expire_nodest_conn = config.global.expire_nodest_conn,
@@ -180,26 +180,23 @@ void Director::derive_table(Time now, const Observed& observed) {
     const bool has_proxy = has_routes_ || !desired_.proxy.value.empty() || desired_.proxy.generation == 0;
     if ((has_changed || has_files || has_ejections) && has_proxy)
         desired_.proxy.replace(tls_.complete(proxied_services(engine_, tls_.files(), outliers_), engine_.config()));
-    // A new service waits until the state directory names it. Otherwise a crash could leave it in the kernel for ever.
     const auto& table = engine_.desired();
     auto keys = engine_.take_dirty();
     keys.merge(closing_.released());
-    if (store_.answered >= held_back_until_ || is_store_overdue(now)) keys.merge(std::exchange(held_back_, {}));
+    keys.merge(handoff_.take_released(now));
     engine::Patch patch;
     for (const auto& key : keys) {
         const auto entry = table.find(key);
-        if (entry != table.end() && handoff_.owned.insert(key).second) {
-            is_handoff_new_ = true;
-            held_back_until_ = handoff_.serial + 1;
-            if (!is_store_overdue(now)) held_back_.insert(held_back_.end(), key);
-        }
-        if (entry == table.end() && handoff_.owned.contains(key)) retiring_.insert(key);
-        if (!held_back_.contains(key))
+        if (entry != table.end())
+            handoff_.own(now, key);
+        else
+            handoff_.retire(key);
+        if (!handoff_.held_back().contains(key))
             patch.emplace_hint(patch.end(), key, entry == table.end() ? std::nullopt : std::optional(entry->second));
     }
     if (observed.sent != nullptr)
         closing_.hold_back(now, patch, *observed.sent, choices_.keys(), engine_.config().global.check_mark);
-    if (handoff_.owned.empty() && !desired_.kernel.value.is_used) return;
+    if (handoff_->owned.empty() && !desired_.kernel.value.is_used) return;
     if (!has_changed && patch.empty()) return;
     out_.patch = std::move(patch);
     is_due_ |= desired_.phase == Phase::preparing;
@@ -250,71 +247,33 @@ void Director::derive_exports(Time now, const Observed& observed) {
 // ---- the handoff ------------------------------------------------------------------------------------------
 
 void Director::derive_handoff(Time now, const Observed& observed) {
-    const auto set = [this](auto& member, const auto& value) {
-        if (member == value) return;
-        member = value;
-        is_handoff_new_ = true;
-    };
     if (desired_.is_ending() && observed.is_table_stopped) {
-        set(handoff_.owned, observed.owned);
+        handoff_.set(&Handoff::owned, observed.owned);
     } else if (!out_.patch && patched_ != 0 && !closing_.is_busy()) {
-        // The driver knows which services are no longer desired.
-        std::erase_if(retiring_, [&](const ipvs::ServiceKey& key) {
-            if (engine_.desired().contains(key)) return true;
-            if (observed.owned.contains(key)) return false;
-            is_handoff_new_ |= handoff_.owned.erase(key) != 0;
-            return true;
-        });
+        handoff_.forget_retired(engine_.desired(),
+                                observed.owned);  // the driver knows which ones are no longer desired
     }
-    if (const auto& orders = replica_.overrides();
-        std::exchange(handed_off_, orders.generation()) != orders.generation()) {
-        handoff_.orders = cluster::encode(orders.state(now));
-        handoff_.orders_taken = now;
-        store_.orders[handoff_.serial + 1] = orders.version();
-        is_handoff_new_ = true;
-    }
-    set(handoff_.passed_over, orders_.passed_over());
-    if (sources_.reloads != 0 && (sources_ != derived_ || is_handoff_new_)) {
-        set(handoff_.overrides, engine_.overrides());
-        set(handoff_.choices, choices_.known(engine_));
-        const bool needs_services = !handoff_.overrides.empty() || !handoff_.owned.empty() || needs_ipvs_;
-        if (sources_.servers != derived_.servers || needs_services == handoff_.services.empty())
-            set(handoff_.services, needs_services ? engine_.known_services() : std::vector<engine::KnownService>());
-        if (sources_.reloads != derived_.reloads || handoff_.held.empty() != handoff_.routers.empty())
-            set(handoff_.routers,
-                handoff_.held.empty() ? std::vector<model::RouterIdentity>() : identities_of(engine_.config().routers));
-        if (sources_.servers != derived_.servers) set(handoff_.hosts, names_.known());
+    handoff_.set(&Handoff::passed_over, orders_.passed_over());
+    if (sources_.reloads != 0 && (sources_ != derived_ || handoff_.is_modified())) {
+        handoff_.set(&Handoff::overrides, engine_.overrides());
+        handoff_.set(&Handoff::choices, choices_.known(engine_));
+        const bool needs_services = !handoff_->overrides.empty() || !handoff_->owned.empty() || needs_ipvs_;
+        if (sources_.servers != derived_.servers || needs_services == handoff_->services.empty())
+            handoff_.set(&Handoff::services,
+                         needs_services ? engine_.known_services() : std::vector<engine::KnownService>());
+        if (sources_.reloads != derived_.reloads || handoff_->held.empty() != handoff_->routers.empty())
+            handoff_.set(&Handoff::routers, handoff_->held.empty() ? std::vector<model::RouterIdentity>()
+                                                                   : identities_of(engine_.config().routers));
+        if (sources_.servers != derived_.servers) handoff_.set(&Handoff::hosts, names_.known());
     }
     // Not at every start of a slow start: that would cost a verdict the whole text of the handoff.
     if (sources_.servers != derived_.servers || (desired_.phase == Phase::stopping && sources_.reloads != 0))
-        set(handoff_.timers, engine_.timers());
-    if (sources_.reloads != 0) set(handoff_.filters_clients, !desired_.kernel.value.client_filters.empty());
-    set(handoff_.sync_daemons, observed.sync_daemons);
-    set(handoff_.sysctls, observed.sysctls);
-    set(handoff_.proxies, observed.proxies);
-    if (store_.retry && store_.retry <= now) is_handoff_new_ = true;
-    if (std::exchange(is_handoff_new_, false)) {
-        if (store_.answered == handoff_.serial) store_.since = now;
-        store_.retry.reset();
-        ++handoff_.serial;
-    }
-    if (is_store_overdue(now) && store_.failure.empty()) set_store_failure(now, "the state directory does not answer");
-    if (!store_.damage.empty() && now >= store_.damage_ends) {
-        store_.damage.clear();
-        out_.has_changed = true;
-    }
-}
-
-bool Director::is_store_overdue(Time now) const {
-    return store_.answered != handoff_.serial && now >= store_.since + kStoreTimeout;
-}
-
-void Director::set_store_failure(Time now, const std::string& failure) {
-    if (std::exchange(store_.failure, failure) == failure) return;
-    emit(now, failure.empty() ? events::daemon_event(ev::override_lost, Level::notice, "the state is stored again")
-                              : events::daemon_event(
-                                    ev::override_lost, Level::error,
-                                    failure + "; trying again, and until then a stop or a reboot loses the overrides"));
+        handoff_.set(&Handoff::timers, engine_.timers());
+    if (sources_.reloads != 0) handoff_.set(&Handoff::filters_clients, !desired_.kernel.value.client_filters.empty());
+    handoff_.set(&Handoff::sync_daemons, observed.sync_daemons);
+    handoff_.set(&Handoff::sysctls, observed.sysctls);
+    handoff_.set(&Handoff::proxies, observed.proxies);
+    handoff_.update(now, effects());
 }
 
 }  // namespace lvs::director

@@ -13,34 +13,29 @@ namespace lvs::director {
 namespace {
 
 constexpr Duration kPollInterval = std::chrono::seconds(1);
-constexpr Duration kDamageAlert = std::chrono::hours(1);  // a reload ends this alert sooner
 
 }  // namespace
 
 Director::Director(Time now, Start start)
-    : start_(std::move(start)), names_(start_.former.handoff.hosts), handoff_(std::move(start_.former.handoff)) {
+    : start_(std::move(start)), names_(start_.former.handoff.hosts), cluster_(now, start_, files_) {
     desired_.written = desired_.config = &engine_.config();
     desired_.files = &files_;
     desired_.tls = &tls_;
     desired_.table = &engine_.desired();
-    desired_.handoff = &handoff_;
+    desired_.handoff = &*handoff_;
     desired_.warden.set(warden::warden_config_of(*start_.config.loaded.config));
     names_.configure(*start_.config.loaded.config);
-    restore_cluster(now);
-    engine_.restore(handoff_.services, handoff_.overrides, handoff_.owned);
-    engine_.restore_choices(handoff_.choices);
+    auto overrides = handoff_->overrides;
+    orders_.restore(overrides, handoff_->passed_over);
+    added_ = cluster_.replica().overrides().all<AddedServer>();
+    engine_.restore(handoff_->services, std::move(overrides), handoff_->owned);
+    engine_.restore_choices(handoff_->choices);
     engine_.defer_choices(now, true, changes_);
     for (auto& role : start_.roles)
         (void)on(now, role);
-    if (handoff_.has_left) announcer_.leave(now, {});
-    retiring_ = handoff_.owned;
-    is_handoff_new_ = !start_.former.is_stored;
-    store_ = {.written = handoff_.serial, .answered = handoff_.serial};
-    for (const auto& damage : {start_.former.damage, start_.store_damage})
-        if (!damage.empty()) store_.damage += (store_.damage.empty() ? "" : "; ") + damage;
-    if (store_.damage.empty()) return;
-    store_.damage_ends = now + kDamageAlert;
-    emit(now, events::daemon_event(ev::override_lost, Level::error, store_.damage + "; lvsd uses the rest"));
+    if (handoff_->has_left) announcer_.leave(now, {});
+    handoff_.report_damage(now, start_.former.damage, effects());
+    handoff_.report_damage(now, start_.store_damage, effects());
 }
 
 void Director::handle(Time now, Input input) {
@@ -69,8 +64,13 @@ Outbox Director::step(Time now, const Observed& observed) {
     if (const auto phase = next_phase(now, observed); phase != desired_.phase) enter(now, phase, observed);
     derive_cluster(now);
     derive(now, observed);
-    send_replies(now);
     emit_changes();
+    if (const auto parts = handoff_.generation() + cluster_.generation(); parts != parts_generation_) {
+        parts_generation_ = parts;
+        out_.has_changed = is_due_ = true;
+    }
+    for (const auto& effect : out_.effects)
+        out_.has_changed |= std::holds_alternative<Emit>(effect);
     is_due_ |= desired_.phase == Phase::finishing && !out_.effects.empty();  // the exit waits for them
     return std::exchange(out_, {});
 }
@@ -80,18 +80,15 @@ std::optional<Time> Director::deadline() const {
     auto due = is_due_ ? Time{} : phase_ends_;
     const auto sooner = [&due](std::optional<Time> time) { due = std::min(due, time.value_or(due)); };
     sooner(cluster_deadline());
-    if (!unstored_.empty()) sooner(unstored_.front().deadline);
-    if (store_.answered != handoff_.serial && (store_.failure.empty() || !held_back_.empty()) && desired_.is_running())
-        sooner(store_.since + kStoreTimeout);
+    sooner(handoff_.deadline(desired_.is_running()));
     if (stop_ && !desired_.is_ending() && desired_.phase != Phase::leaving) sooner(stop_->second);
     if (desired_.is_running()) {
-        for (const auto time : {engine_.deadline(), names_.deadline(), next_poll_, next_count_, store_.retry})
+        for (const auto time : {engine_.deadline(), names_.deadline(), next_poll_, next_count_})
             sooner(time);
         sooner(choices_.deadline());
         sooner(closing_.deadline());
         sooner(tls_.deadline());
         if (!reloads_.empty()) sooner(reloads_.front().deadline);
-        if (!store_.damage.empty()) sooner(store_.damage_ends);
     }
     if (desired_.is_serving()) sooner(announcer_.deadline());
     return due == Time::max() ? std::nullopt : std::optional(due);
@@ -115,10 +112,10 @@ void Director::emit_changes() {
             out_.effects.emplace_back(SendGarp{router.name});
 }
 
-void Director::add(Effect effect) {
+// The engine's changes so far come before the next effect.
+Effects& Director::effects() {
     emit_changes();
-    out_.has_changed |= std::holds_alternative<Emit>(effect);
-    out_.effects.push_back(std::move(effect));
+    return out_.effects;
 }
 
 void Director::emit(Time now, std::vector<events::Event> events) {
@@ -146,7 +143,7 @@ void Director::poll(Time now, const Observed& observed) {
     if (!engine_.has_drains() || !desired_.is_serving()) return next_count_.reset();
     if (next_count_ > now) return;
     if (!std::exchange(next_count_, now + kPollInterval)) return;
-    if (!handoff_.owned.empty()) add(ReadServices{engine_.draining()});
+    if (!handoff_->owned.empty()) add(ReadServices{engine_.draining()});
     const auto requests = [&observed](const std::string& service, const Endpoint& server) {
         const auto total = observed.proxy_totals(service, proxy::stats_key(server));
         return engine::Engine::RequestCount{static_cast<std::uint32_t>(total.active), total.flow.opened};
@@ -276,7 +273,7 @@ bool Director::on(Time now, vrrp::Event& event) {
     auto told = event_of(event, router == routers.end() ? nullptr : &*router);
     if (router != routers.end()) told.details.emplace_back("priority", fmt::format("{}", router->priority.value()));
     emit(event.time, std::move(told));
-    if (event.kind == vrrp::Event::Kind::state) replica_.redial();  // a cable may be back
+    if (event.kind == vrrp::Event::Kind::state) cluster_.replica().redial();  // a cable may be back
     RoleRead role{event.router, event.family, event.to == vrrp::State::master};
     return event.kind != vrrp::Event::Kind::state || event.is_of_removed || on(now, role);
 }
@@ -288,14 +285,8 @@ bool Director::on(Time now, RoleRead& role) {
 }
 
 bool Director::on(Time now, Stored& stored) {
-    constexpr Duration kRetry = std::chrono::seconds(2);
-    store_.answered = stored.serial;
-    store_.since = now;
-    if (stored.error.empty()) store_.written = stored.serial;
-    for (auto& open = store_.orders; !open.empty() && open.begin()->first <= store_.written; open.erase(open.begin()))
-        replica_.on_stored(cluster::Topic::overrides, open.begin()->second);
-    store_.retry = stored.error.empty() ? std::nullopt : std::optional(now + kRetry);
-    set_store_failure(now, stored.error);
+    if (auto orders = handoff_.on_stored(now, stored, effects()))
+        cluster_.replica().on_stored(cluster::Topic::overrides, *std::move(orders));
     is_due_ = true;
     return false;
 }
@@ -337,14 +328,13 @@ state::Snapshot Director::status(Readings readings) const {
     readings.certificates = tls_.shown();
     readings.outliers = &outliers_;
     if (start_.resumes && !has_served_) problems.push_back({Cause::resuming});
-    add_error(problems, Cause::state_not_stored, store_.failure.empty() ? cluster_store_.failure : store_.failure);
-    add_error(problems, Cause::state_damaged, store_.damage);
+    handoff_.describe(problems);
     add_error(problems, Cause::check_skipped, skipped_.failure());
     for (const auto& failure : names_.failures())
         problems.push_back({Cause::lookup, failure});
     for (const auto& conflict : name_conflicts_)
         problems.push_back({Cause::name_conflict, conflict});
-    for (const auto& router : handoff_.held)
+    for (const auto& router : handoff_->held)
         if (std::ranges::count(engine_.config().routers, router, &model::VirtualRouter::name) == 0)
             problems.push_back({.cause = Cause::absent_hold, .subject = router});
     for (const auto& [tracker, result] : desired_.trackers.value)

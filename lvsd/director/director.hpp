@@ -17,6 +17,7 @@
 //
 // Files: director.cpp (inputs, step), phases.cpp, derive.cpp (Desired), reload.cpp (plan, apply), commands.cpp (overrides,
 // routers, leave and join).
+// handoff_writer.cpp, cluster_agent.cpp and cluster_requests.cpp are parts with their own state and deadline (part.hpp).
 // cluster.cpp, cluster_commands.cpp, rollouts.cpp, server_orders.cpp and items.cpp connect it with lvsd/cluster.
 // choices.cpp agrees with the other directors on `select = "one"`, and closing.cpp ends the sessions of removed servers.
 // handoff.cpp has the durable state. host_names.cpp, certificates.cpp, self_check.cpp,
@@ -35,7 +36,8 @@
 
 #include "lvsd/cluster/rollout.hpp"
 #include "lvsd/director/closing.hpp"
-#include "lvsd/director/desired.hpp"
+#include "lvsd/director/cluster_requests.hpp"
+#include "lvsd/director/handoff_writer.hpp"
 #include "lvsd/director/host_names.hpp"
 #include "lvsd/director/input.hpp"
 #include "lvsd/director/proxy/outliers.hpp"
@@ -49,23 +51,6 @@ namespace lvs::director {
 
 // The longest wait of the virtual routers for the checks and the table, and again for the master's connections.
 inline constexpr Duration kRouterHold = std::chrono::seconds(10);
-
-struct Start {
-    std::string config_path;
-    ConfigLoaded config;  // it has a configuration
-    Recovered former{};
-    bool has_warden = false;        // the former lvsd's warden waits for this one
-    bool resumes = false;           // and it has roles to resume
-    std::vector<RoleRead> roles{};  // the masters among them
-    cluster::DirectorId id = 1;
-    std::string name{};      // unless the configuration has one
-    std::string seed{};      // 32 random bytes
-    std::string tls_seed{};  // 32 others, which Tls takes away
-    cluster::Store store{};
-    std::string store_damage{};  // why `store` is incomplete; empty: it is whole
-    std::uint64_t machine = 0;   // as in cluster::Owner
-    cluster::InterfaceAddresses addresses{};
-};
 
 class Director {
 public:
@@ -131,56 +116,6 @@ private:
         RequestId id{};
         dbus::Answer own{};  // this director's plan or refusal
     };
-    struct Writing {
-        std::string key;
-        std::optional<cluster::History::Entry> entry;  // absent: only the key
-    };
-    struct Behind {  // the head of the history is not in force, or not on the disk
-        std::string why{};
-        std::optional<Time> retry{};
-    };
-    struct ClusterStore {
-        std::pair<std::uint64_t, std::uint64_t> derived{};  // the generations of the shared set and of the history
-        std::map<std::uint64_t, cluster::Version> open{};   // unanswered generations of Desired::store
-        Time since{};
-        std::optional<Time> retry{};
-        std::string failure{};
-        cluster::Owner owner{};
-    };
-    // Replies that wait for other members. `answer` is JSON.
-    struct AwaitArrival {
-        cluster::Topic topic{};
-        cluster::Version version;
-        std::string answer;
-    };
-    struct AwaitCounts {
-        std::map<cluster::DirectorId, cluster::Counted> answers;
-        bool is_local = false;
-    };
-    struct AwaitKey {
-        std::string key, answer;
-        std::string done{};  // begins a refusal: "lb-c is removed, but "
-    };
-    struct AwaitJoin {};
-    struct Waiting {
-        RequestId id{};
-        Time deadline{};
-        std::variant<AwaitArrival, AwaitCounts, AwaitKey, AwaitJoin> what;
-    };
-    struct Unstored {  // a reply that waits for the state directory
-        RequestId id{};
-        dbus::Answer stored, not_stored;
-        Time deadline{};
-        std::uint64_t serial = 0;  // the handoff that has the command; 0: the next one
-    };
-    struct Store {
-        std::uint64_t written = 0, answered = 0;  // serial numbers
-        Time since{};                             // when the oldest unanswered write began
-        std::optional<Time> retry{};
-        std::string failure{}, damage{};
-        Time damage_ends{};
-        std::map<std::uint64_t, cluster::Version> orders{};  // by the serial number of the first handoff that has them
-    };
     struct LastReload {
         Time loaded{}, attempted{};
         std::string error{};  // empty: it was applied
@@ -207,7 +142,8 @@ private:
     bool on(Time now, ConnectionsSent& sent);
     bool on(Time now, SessionsListed& listed);
     void emit_changes();
-    void add(Effect effect);
+    [[nodiscard]] Effects& effects();
+    void add(Effect effect) { effects().push_back(std::move(effect)); }
     void emit(Time now, events::Event event) { add(Emit{std::move(event), now}); }
     void emit(Time now, std::vector<events::Event> events);
     void read_host();
@@ -258,47 +194,27 @@ private:
     void change_membership(Time now, RequestId id, bool leaves);
     void refuse_call(RequestId id, dbus::ErrorName error, std::string text);
     void reply_when_stored(Time now, RequestId id, dbus::Answer stored, dbus::Answer not_stored);
-    void send_replies(Time now);
     void refuse_all();
 
     // cluster.cpp
     bool on(Time now, cluster::LinkEvent& event);
     bool on(Time now, ClusterStored& stored);
-    void restore_cluster(Time now);
-    void configure_replica(Time now);
     void update_cluster(Time now, const Observed& observed);
-    void update_history(Time now);
     void update_added_servers();
     void follow_added_servers();
     void derive_cluster(Time now);
-    [[nodiscard]] bool is_history_stored(Time now) const;
     [[nodiscard]] std::optional<Time> cluster_deadline() const;
     void describe_cluster(Readings& readings) const;
-    [[nodiscard]] std::vector<std::string> unknown_directors(const Files& files) const;  // sentences
 
     // cluster_commands.cpp
     void run(Time now, const Call& call, const dbus::ClusterInit& command);
-    void run(Time now, const Call& call, const dbus::ClusterJoin& command);
-    void run(Time now, const Call& call, const dbus::ClusterRemove& command);
-    void run(Time now, const Call& call, const dbus::ClusterRekey& command);
-    void run(Time now, const Call& call, const dbus::Confirm& command);
     void run(Time now, const Call& call, const dbus::AddServer& command);
     void run(Time now, const Call& call, const dbus::RemoveServer& command);
     void run(Time now, const Call& call, const dbus::CountConnections& command);
-    // These two refuse the call if they return false.
-    [[nodiscard]] bool require_cluster(RequestId id);
-    [[nodiscard]] bool require_key(RequestId id);
-    [[nodiscard]] cluster::Holdings holdings() const;
     [[nodiscard]] cluster::Counted count_connections(const cluster::CountConnections& question) const;
     void on_count_message(Time now, const cluster::Envelope& envelope);
     void reply_when_arrived(Time now, RequestId id, const std::vector<engine::ServerId>& servers,
                             bool is_local = false);
-    void answer_waiting(Time now);
-    // Absent: it waits on.
-    [[nodiscard]] std::optional<dbus::Answer> answer_to(Time now, const AwaitArrival& what, bool is_late) const;
-    [[nodiscard]] std::optional<dbus::Answer> answer_to(Time now, const AwaitCounts& what, bool is_late) const;
-    [[nodiscard]] std::optional<dbus::Answer> answer_to(Time now, const AwaitKey& what, bool is_late) const;
-    [[nodiscard]] std::optional<dbus::Answer> answer_to(Time now, const AwaitJoin& what, bool is_late) const;
 
     // rollouts.cpp
     bool on(Time now, FilesWritten& written);
@@ -313,11 +229,8 @@ private:
     [[nodiscard]] std::string objection_to(const Reload& reload) const;
     [[nodiscard]] bool accept(Time now, Reload& reload);  // true: it has ended
     void vote(const Reload& reload, dbus::Answer answer);
-    [[nodiscard]] bool is_applying() const;  // as in ClusterSettings
-    [[nodiscard]] bool runs_head(Time now) const;
+    [[nodiscard]] bool has_rollout() const;  // a reload is part of one, or loads the head
     [[nodiscard]] bool follow_head(Time now);
-    [[nodiscard]] std::vector<std::uint64_t> known_texts() const;
-    void fall_behind(Time now, std::string why);
 
     // derive.cpp
     void derive(Time now, const Observed& observed);
@@ -328,7 +241,6 @@ private:
     void derive_trackers(Time now, const Observed& observed);
     void derive_exports(Time now, const Observed& observed);
     void derive_handoff(Time now, const Observed& observed);
-    void set_store_failure(Time now, const std::string& failure);
 
     // tls/derive.cpp
     void derive_tls(Time now, const Observed& observed);
@@ -343,7 +255,6 @@ private:
     [[nodiscard]] bool is_probing() const {
         return !reloads_.empty() && reloads_.front().stage == Reload::Stage::probing;
     }
-    [[nodiscard]] bool is_store_overdue(Time now) const;
 
     Start start_;  // its configuration only until the first commit
     Desired desired_;
@@ -383,32 +294,17 @@ private:
     std::vector<Request> requests_;
     std::map<RequestId, std::string> sending_;  // the routers whose failovers wait for SendConnections
     std::vector<ConnectionsSent> sent_;
-    std::deque<Unstored> unstored_;
 
-    cluster::Replica replica_{start_.id, start_.seed};
-    std::vector<cluster::MemberStatus> members_;                        // as the status shows them
-    std::shared_ptr<const cluster::ClientAddresses> client_addresses_;  // null until the first commit
-    ServerOrders orders_{replica_, engine_, changes_};
+    ClusterAgent cluster_;
+    ClusterRequests cluster_requests_{cluster_, files_};
+    ServerOrders orders_{cluster_.replica(), engine_, changes_};
     std::vector<cluster::Item<AddedServer>> added_;
     Additions additions_;
-    cluster::History history_;
     std::vector<Coordinated> rollouts_;
-    std::optional<Writing> writing_;
-    Behind behind_;
-    std::vector<std::uint64_t> former_texts_;  // the last rollout may replace files with these hashes
-    std::vector<std::string> replaced_;        // the notes of the last write
-    std::vector<Waiting> waiting_;
-    ClusterStore cluster_store_;
-    // The generations that update_history(), update_added_servers() and the handoff have.
-    std::array<std::uint64_t, 5> history_read_{};
-    std::uint64_t added_read_ = 0, handed_off_ = 0;
+    std::uint64_t added_read_ = 0;  // the generation that `added_` has
 
-    Handoff handoff_;
-    bool is_handoff_new_ = false;
-    Store store_;
-    std::set<ipvs::ServiceKey> held_back_;  // new services: they wait for the handoff with this serial number
-    std::uint64_t held_back_until_ = 0;
-    std::set<ipvs::ServiceKey> retiring_;  // owned, but no longer desired
+    HandoffWriter handoff_{std::move(start_.former.handoff), start_.former.is_stored, cluster_.replica().overrides()};
+    std::uint64_t parts_generation_ = 0;  // the sum of their generation() after the last step
 
     // The sources of the larger fields of Desired count their changes, so that a step costs little with many services.
     struct Sources {
@@ -421,7 +317,5 @@ private:
     bool needs_ipvs_ = false, has_routes_ = false;
     std::string certificate_error_;
 };
-
-inline constexpr Duration kStoreTimeout = std::chrono::seconds(3);  // then lvsd goes on without the state directory
 
 }  // namespace lvs::director

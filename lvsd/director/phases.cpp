@@ -26,29 +26,31 @@ void Director::read_kernel(Time now) {
     const auto& config = *start_.config.loaded.config;
     if (reading_ == Reading::begin) {
         reading_ = Reading::host;
-        if (!handoff_.owned.empty()) phase_ends_ = now + kFirstLookups;  // otherwise there is no server to lose
+        if (!handoff_->owned.empty()) phase_ends_ = now + kFirstLookups;  // otherwise there is no server to lose
         add(ReadHost{&config, false});
         for (const auto& [key, resolve] : host_names_in(config))
             add(LookUp{key});
     } else if (reading_ == Reading::has_host) {
-        if (!handoff_.owned.empty() && now < phase_ends_ && names_.is_waiting_for_address()) return;
+        if (!handoff_->owned.empty() && now < phase_ends_ && names_.is_waiting_for_address()) return;
         phase_ends_ = Time::max();
         // A read would load the module, and the kernel may lack it.
         const bool reads =
-            config.needs_ipvs() || host_.late.is_known || asks_for_late_binding(config) || !handoff_.owned.empty();
+            config.needs_ipvs() || host_.late.is_known || asks_for_late_binding(config) || !handoff_->owned.empty();
         reading_ = reads ? Reading::table : Reading::done;
         if (reads) add(ReadTable{});
     }
 }
 
 bool Director::is_prepared(const Observed& observed) const {
-    const bool has_table = !out_.patch && held_back_.empty() && observed.is_table_settled;
-    const bool needs_table = desired_.kernel.value.is_used || !handoff_.owned.empty();  // leftovers would take clients
+    const bool has_table = !out_.patch && handoff_.held_back().empty() && observed.is_table_settled;
+    const bool needs_table = desired_.kernel.value.is_used || !handoff_->owned.empty();  // leftovers would take clients
     if (needs_table && !has_table && observed.ipvs_error.empty()) return false;
     // The former warden stays until ours can replace it: the next restart may come at once.
     if (start_.has_warden && (observed.is_warden_starting || observed.lacks_checker)) return false;
     if (!start_.resumes && (!choices_.has_listened() || closing_.is_busy())) return false;
-    if (!start_.resumes && (!replica_.is_settled() || !(runs_head(last_step_) || behind_.retry))) return false;
+    if (!start_.resumes &&
+        (!cluster_.replica().is_settled() || !(cluster_.runs_head(last_step_) || !cluster_.why_behind().empty())))
+        return false;
     return patched_ == engine_.generation() && !engine_.is_waiting_for_verdicts() && !names_.is_waiting();
 }
 
@@ -86,10 +88,9 @@ Phase Director::next_phase(Time now, const Observed& observed) const {
             return if_so(!is_due_ && (is_late || !desired_.ending.stops_table || observed.is_table_stopped),
                          Phase::finishing);
         case Phase::finishing:
-            return if_so(
-                is_late || (observed.is_notifier_idle && out_.effects.empty() && unstored_.empty() &&
-                            is_history_stored(now) && (store_.answered == handoff_.serial || is_store_overdue(now))),
-                Phase::exited);
+            return if_so(is_late || (observed.is_notifier_idle && out_.effects.empty() && handoff_.is_idle(now) &&
+                                     cluster_.is_history_stored(now)),
+                         Phase::exited);
         default:
             return desired_.phase;
     }
@@ -103,12 +104,12 @@ void Director::enter(Time now, Phase phase, const Observed& observed) {
     if (phase == Phase::preparing || phase == Phase::catching_up) phase_ends_ = now + kRouterHold;
     if (phase == Phase::preparing) {
         Reload first{.id = std::nullopt, .command = {}, .candidate = std::move(start_.config)};
-        const bool is_first = history_.entries().empty();
-        history_.record_start(now,
-                              revision_of(first, is_first ? "first start" : "the files have changed before a start"),
-                              first.candidate->files.bundle);
+        const bool is_first = cluster_.history().entries().empty();
+        cluster_.history().record_start(
+            now, revision_of(first, is_first ? "first start" : "the files have changed before a start"),
+            first.candidate->files.bundle);
         commit(now, first);
-        engine_.resume(now, handoff_.timers, changes_);
+        engine_.resume(now, handoff_->timers, changes_);
         emit(now, events::daemon_event(ev::start, Level::notice, "started",
                                        {{"version", LVSD_VERSION},
                                         {"config", start_.config_path},
@@ -123,7 +124,7 @@ void Director::enter(Time now, Phase phase, const Observed& observed) {
     } else if (phase == Phase::serving) {
         has_served_ = true;
         for (const auto& router : engine_.config().routers)
-            if (handoff_.held.contains(router.name)) emit(now, router_command_event(router.name, "hold"));
+            if (handoff_->held.contains(router.name)) emit(now, router_command_event(router.name, "hold"));
     } else if (phase == Phase::leaving) {
         announcer_.leave(now, std::min(engine_.config().announcing.leave_timeout, kLongestLeave));
         ++sources_.commands;
@@ -144,9 +145,9 @@ void Director::begin_stop(Time now, const Observed& observed) {
         .detaches = can_detach(observed),
         .is_restart = restarts,
         .keeps_table = restarts || sources_.reloads == 0 || engine_.config().global.on_stop == model::OnStop::keep,
-        .stops_table = sources_.reloads != 0 && (desired_.kernel.value.is_used || !handoff_.owned.empty())};
+        .stops_table = sources_.reloads != 0 && (desired_.kernel.value.is_used || !handoff_->owned.empty())};
     emit(now, events::daemon_event(ev::stop, Level::notice, restarts ? "stopping for a restart" : "stopping"));
-    is_handoff_new_ |= !desired_.ending.detaches && handoff_.serial != 0;  // someone may have removed the only copy
+    if (!desired_.ending.detaches) handoff_.write_again();  // someone may have removed the only copy
     refuse_all();
 }
 

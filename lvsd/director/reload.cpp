@@ -40,33 +40,6 @@ std::set<std::string> follow_routers(const std::set<std::string>& held,
     return out;
 }
 
-std::set<std::string> addresses_in(const model::Config& config) {
-    std::set<std::string> out;
-    for (const auto& router : config.routers)
-        for (const auto* list : {&router.addresses, &router.excluded})
-            for (const auto& entry : *list)
-                out.insert(to_string(entry.address));
-    for (const auto& service : config.services)
-        for (const auto& key : engine::service_keys(service))
-            out.insert(ipvs::to_string(key));
-    return out;
-}
-
-cluster::ClientAddresses client_addresses_in(const model::Config& config) {
-    constexpr int kOwnerPriority = 255;
-    cluster::ClientAddresses out;
-    for (const auto& router : config.routers)
-        for (const auto* list : {&router.addresses, &router.excluded})
-            for (const auto& entry : *list)
-                (router.priority.value() == kOwnerPriority ? out.maybe_own : out.virtual_only).insert(entry.address);
-    for (const auto& service : config.services)
-        for (const auto& endpoint : addresses_of(service))
-            out.maybe_own.insert(endpoint.address);
-    for (const auto& peer : config.cluster.peers)
-        out.maybe_own.erase(*IpAddress::parse(peer));
-    return out;
-}
-
 // Whether the engine gets another configuration than the written one.
 bool depends_on_facts(const model::Config& config) {
     return std::ranges::any_of(config.services, depends_on_module) || !host_names_in(config).empty();
@@ -152,7 +125,7 @@ bool Director::advance(Time now, Reload& reload, const Observed& observed) {
 // Returns false if the reload is refused. An apply waits a moment for members that are about to connect.
 bool Director::begin_loading(Time now, Reload& reload) {
     if (reload.applies() && reload.role == Reload::Role::alone && reload.command.rollout.scope != dbus::Scope::local &&
-        replica_.is_catching_up()) {
+        cluster_.replica().is_catching_up()) {
         if (!reload.deadline) reload.deadline = now + kMemberWait;
         if (reload.deadline > now) return true;
     }
@@ -212,7 +185,7 @@ bool Director::begin_lookups(Time now, Reload& reload) {
         return false;
     }
     if (reload.role == Reload::Role::coordinator && !begin_rollout(now, reload)) return false;
-    if (reload.part.revision != 0) history_.propose(reload.candidate->files.bundle->hash);
+    if (reload.part.revision != 0) cluster_.history().propose(reload.candidate->files.bundle->hash);
     for (const auto& [key, resolve] : host_names_in(config_of(reload))) {
         reload.answers[key];
         add(LookUp{key});
@@ -308,8 +281,8 @@ void Director::refuse_reload(Time now, const Reload& reload, const std::vector<c
                              dbus::Answer answer) {
     if (reload.role == Reload::Role::follower) {
         auto text = "cannot load the configuration of the history: " + text_for(Audience::everybody, why.front());
-        if (text != behind_.why) add(LogWarning{why.front()});
-        fall_behind(now, std::move(text));
+        if (text != cluster_.why_behind()) add(LogWarning{why.front()});
+        cluster_.fall_behind(now, std::move(text), effects());
     } else if (reload.applies()) {
         if (path_of(reload) == start_.config_path &&
             !reload.files)  // another file says nothing about the next reload or start
@@ -339,10 +312,10 @@ void Director::apply(Time now, Reload& reload) {
         if (change.needs_restart) add(LogWarning{{path_of(reload), 0, 0, to_string(change)}});
     const auto changes = changes_text(reload);
     if (reload.role == Reload::Role::alone)
-        history_.record(now, revision_of(reload, changes), reload.candidate->files.bundle);
+        cluster_.history().record(now, revision_of(reload, changes), reload.candidate->files.bundle);
     commit(now, reload);
     follow_added_servers();
-    store_.damage.clear();
+    handoff_.forget_damage();
     emit(now, events::daemon_event(ev::reload, Level::notice, "configuration reloaded",
                                    {{"generation", fmt::format("{}", sources_.reloads)},
                                     {"changes", changes},
@@ -357,18 +330,17 @@ void Director::commit(Time now, Reload& reload) {
     const auto& config = config_of(reload);
     std::vector<events::Event> events;
     files_ = std::move(candidate.files);
-    configure_replica(now);
+    cluster_.configure(now);
     tls_.on_reload(now, reload.missing_files());
     if (sources_.reloads != 0) names_.configure(config);  // the first lookups have begun already
     bool has_other_addresses = false;
     for (const auto& [key, answer] : reload.answers)
         if (answer) has_other_addresses |= names_.on_answer(now, key, *answer, events);
     emit(now, std::move(events));
-    auto held = follow_routers(handoff_.held, handoff_.routers, identities_of(config.routers));
-    is_handoff_new_ |= std::exchange(handoff_.held, held) != held;
+    auto held = follow_routers(handoff_->held, handoff_->routers, identities_of(config.routers));
+    handoff_.set(&Handoff::held, held);
     if (!candidate.is_same) {
-        replica_.set_addresses(addresses_in(config));
-        client_addresses_ = std::make_shared<const cluster::ClientAddresses>(client_addresses_in(config));
+        cluster_.set_addresses(config);
         written_ = depends_on_facts(config) || !added_.empty() ? candidate.loaded.config : std::nullopt;
         configure_engine(now, std::move(*candidate.loaded.config));
     } else if (has_other_addresses || has_new_addresses_) {
@@ -400,7 +372,7 @@ void Director::configure_engine(Time now, model::Config config) {
     config = with_addresses(std::move(config), names_.known(), &name_conflicts_);
     auto before = std::exchange(full_nat_, resolve_full_nat(config, host_.full_nat, host_.late.own_addresses));
     if (!engine_.overrides().empty())
-        orders_.before_configure(sources_.reloads == 0 ? handoff_.services : engine_.known_services());
+        orders_.before_configure(sources_.reloads == 0 ? handoff_->services : engine_.known_services());
     engine_.configure(now, std::move(config), changes_);
     orders_.after_configure();
     for (const auto& [name, shown] : full_nat_.shown)

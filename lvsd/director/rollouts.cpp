@@ -14,7 +14,6 @@ namespace {
 
 using dbus::Scope;
 
-constexpr Duration kFollowAgain = std::chrono::seconds(10);
 constexpr Duration kLongestRollout = std::chrono::minutes(3);  // for a coordinator that hangs
 constexpr std::size_t kLongestSummary = 200;
 
@@ -35,11 +34,11 @@ std::string absentees_text(const std::vector<cluster::MemberStatus>& members) {
 cluster::Revision Director::revision_of(const Reload& reload, std::string summary) {
     if (summary.size() > kLongestSummary) summary.replace(kLongestSummary, std::string::npos, "...");
     auto restricted = reload.candidate->files.restricted;
-    for (const auto& entry : history_.entries())  // the files of a rollback are not on the disk
+    for (const auto& entry : cluster_.history().entries())  // the files of a rollback are not on the disk
         if (entry.files == reload.files) restricted = entry.revision.restricted;
-    return {.id = replica_.random(),
+    return {.id = cluster_.replica().random(),
             .user = reload.command.rollout.user,
-            .director = sources_.reloads == 0 ? name_in(*reload.candidate->loaded.config) : replica_.name(),
+            .director = sources_.reloads == 0 ? name_in(*reload.candidate->loaded.config) : cluster_.replica().name(),
             .summary = std::move(summary),
             .confirm_within = reload.command.rollout.confirm_within,
             .texts = reload.candidate->files.texts,
@@ -53,7 +52,7 @@ bool Director::choose_files(Time now, Reload& reload) {
     const auto& command = reload.command;
     if (reload.role != Reload::Role::alone || !reload.applies()) return true;
     if (reload.purpose == Reload::Purpose::rollback) {
-        const auto* entry = history_.find(now, reload.number);
+        const auto* entry = cluster_.history().find(now, reload.number);
         if (entry == nullptr) {
             reply(reload,
                   refuse(ErrorName::invalid_argument,
@@ -65,10 +64,10 @@ bool Director::choose_files(Time now, Reload& reload) {
         reload.files = entry->files;
         reload.number = entry->revision.number;
         // Files that came from one director's disk may be right only there.
-        if (history_.head(now)->revision.is_local && entry->revision.is_local)
+        if (cluster_.history().head(now)->revision.is_local && entry->revision.is_local)
             reload.command.rollout.scope = Scope::local;
     }
-    if (replica_.members().empty()) reload.command.rollout.scope = Scope::local;
+    if (cluster_.replica().members().empty()) reload.command.rollout.scope = Scope::local;
     if (command.rollout.scope != Scope::local || reload.files || command.rollout.confirm_within != Duration{})
         reload.role = Reload::Role::coordinator;
     return true;
@@ -77,7 +76,7 @@ bool Director::choose_files(Time now, Reload& reload) {
 ReadConfig Director::read_request(const Reload& reload) const {
     ReadConfig out{path_of(reload), reload.files, std::nullopt};
     if (reload.role != Reload::Role::coordinator && reload.role != Reload::Role::participant) return out;
-    out.known = history_.distributed();
+    out.known = cluster_.history().distributed();
     const auto& former = reload.role == Reload::Role::coordinator ? files_.texts : reload.part.former;
     out.known->insert(out.known->end(), former.begin(), former.end());
     return out;
@@ -89,7 +88,7 @@ ReadConfig Director::read_request(const Reload& reload) const {
 bool Director::begin_rollout(Time now, Reload& reload) {
     const auto& command = reload.command;
     const auto members =
-        command.rollout.scope == Scope::local ? std::vector<cluster::MemberStatus>() : replica_.members();
+        command.rollout.scope == Scope::local ? std::vector<cluster::MemberStatus>() : cluster_.replica().members();
     if (const auto absent = absentees_text(members); !absent.empty() && command.rollout.scope != Scope::partial) {
         reply(reload, refuse(ErrorName::unreachable,
                              absent + "nothing was changed. With --partial lvsd goes on, and a member "
@@ -101,9 +100,10 @@ bool Director::begin_rollout(Time now, Reload& reload) {
                                                                         : changes_text(reload));
     revision.is_local = members.empty();
     offer_certificates(now, *reload.candidate);
-    reload.part = {replica_.id(), replica_.epoch(replica_.id()), revision.id, now + kLongestRollout};
+    reload.part = {cluster_.replica().id(), cluster_.replica().epoch(cluster_.replica().id()), revision.id,
+                   now + kLongestRollout};
     cluster::Prepare prepare{std::move(revision), reload.candidate->files.bundle, command.force, files_.texts};
-    rollouts_.push_back({cluster::Rollout(now, replica_, std::move(prepare), members), *reload.id});
+    rollouts_.push_back({cluster::Rollout(now, cluster_.replica(), std::move(prepare), members), *reload.id});
     reload.id.reset();
     return true;
 }
@@ -111,7 +111,7 @@ bool Director::begin_rollout(Time now, Reload& reload) {
 // After a failure the reply waits until this director has gone back.
 void Director::advance_rollouts(Time now) {
     std::erase_if(rollouts_, [&](Coordinated& each) {
-        each.rollout.update(now, replica_);
+        each.rollout.update(now, cluster_.replica());
         const bool is_open = std::ranges::any_of(reloads_, [&each](const Reload& reload) {
             return reload.role == Reload::Role::follower || reload.part.revision == each.rollout.revision().id;
         });
@@ -138,12 +138,12 @@ void Director::advance_rollouts(Time now) {
 
 void Director::on_prepare(Time now, cluster::DirectorId from, cluster::Prepare& prepare) {
     const auto is_open = [](const Reload& each) { return each.part.revision != 0 && !each.part.is_finished; };
-    Reload reload{
-        .id = std::nullopt,
-        .command = {.force = prepare.force},
-        .role = Reload::Role::participant,
-        .files = prepare.files,
-        .part = {from, replica_.epoch(from), prepare.revision.id, now + kLongestRollout, std::move(prepare.former)}};
+    Reload reload{.id = std::nullopt,
+                  .command = {.force = prepare.force},
+                  .role = Reload::Role::participant,
+                  .files = prepare.files,
+                  .part = {from, cluster_.replica().epoch(from), prepare.revision.id, now + kLongestRollout,
+                           std::move(prepare.former)}};
     reload.command.rollout.confirm_within = prepare.revision.confirm_within;
     if (stop_ || !prepare.files)
         reply(reload, refuse(ErrorName::not_ready, "lvsd is stopping"));
@@ -170,7 +170,7 @@ void Director::on_rollout_message(Time now, cluster::Envelope& envelope) {
 bool Director::has_left_rollout(Time now, Reload& reload) const {
     auto& part = reload.part;
     if (part.revision == 0) return false;
-    part.is_finished |= replica_.epoch(part.coordinator) != part.epoch || now >= part.expires;
+    part.is_finished |= cluster_.replica().epoch(part.coordinator) != part.epoch || now >= part.expires;
     return part.is_finished && reload.stage != Reload::Stage::probing &&
            (reload.stage != Reload::Stage::loading || reload.candidate);
 }
@@ -181,7 +181,7 @@ std::string Director::objection_to(const Reload& reload) const {
     const auto& next = config_of(reload).cluster;
     const auto& name = next.name;
     if (!disk.error.empty()) return "cannot " + disk.error + "; `systemctl reload lvsd` writes no file";
-    if (reload.role == Reload::Role::participant && !name.empty() && name != replica_.name())
+    if (reload.role == Reload::Role::participant && !name.empty() && name != cluster_.replica().name())
         return fmt::format("`name` of [cluster] is \"{}\", but all directors get this file; remove that line", name);
     const bool has_others = reload.command.rollout.scope != Scope::local;
     if (has_others && !next.channel)
@@ -194,7 +194,7 @@ std::string Director::objection_to(const Reload& reload) const {
     if (reload.command.force) return {};
     if (has_others && !reload.self_check_error.empty())
         return fmt::format("{} could not balance traffic afterwards: {}; to do it anyway: lvsctl apply --force",
-                           replica_.name(), reload.self_check_error);
+                           cluster_.replica().name(), reload.self_check_error);
     if (disk.edited.empty()) return {};
     const bool is_here = reload.role == Reload::Role::coordinator;
     return fmt::format(
@@ -206,15 +206,15 @@ std::string Director::objection_to(const Reload& reload) const {
 
 // The state directory must first know that the files may be on the disk without being committed.
 bool Director::accept(Time now, Reload& reload) {
-    if (!is_history_stored(now)) return false;
-    if (reload.command.rollout.confirm_within != Duration{} && !cluster_store_.failure.empty()) {
+    if (!cluster_.is_history_stored(now)) return false;
+    if (reload.command.rollout.confirm_within != Duration{} && !cluster_.store_failure().empty()) {
         reply(reload,
-              refuse(ErrorName::not_ready, cluster_store_.failure + ", so --confirm would not outlive a restart"));
+              refuse(ErrorName::not_ready, cluster_.store_failure() + ", so --confirm would not outlive a restart"));
         return true;
     }
-    const auto* head = history_.head(now);
+    const auto* head = cluster_.history().head(now);
     cluster::Vote vote{.revision = reload.part.revision,
-                       .last_number = history_.last_number(),
+                       .last_number = cluster_.history().last_number(),
                        .has_it = head != nullptr && head->files->hash == reload.candidate->files.bundle->hash &&
                                  !head->lapses() && !reload.candidate->disk.differs &&
                                  reload.command.rollout.confirm_within == Duration{},
@@ -222,101 +222,51 @@ bool Director::accept(Time now, Reload& reload) {
     for (const auto& router : engine_.config().routers)
         vote.masters += engine_.is_master(router.name, Family::ipv4) || engine_.is_master(router.name, Family::ipv6);
     if (reload.role == Reload::Role::coordinator)
-        vote.notes = unknown_directors(reload.candidate->files);
+        vote.notes = cluster_.unknown_directors(reload.candidate->files);
     else
         vote.notes = engine::warnings(reload.plan);
     for (const auto& path : reload.candidate->disk.edited)
         vote.notes.push_back(path +
                              " was edited by hand, and is replaced; `replaced` in the state directory has a copy");
-    replica_.send(reload.part.coordinator, std::move(vote));
-    former_texts_ = reload.role == Reload::Role::coordinator ? files_.texts : reload.part.former;
+    cluster_.replica().send(reload.part.coordinator, std::move(vote));
+    cluster_.set_replaceable(reload.role == Reload::Role::coordinator ? files_.texts : reload.part.former);
     reload.stage = Reload::Stage::accepted;
     return false;
 }
 
 void Director::vote(const Reload& reload, dbus::Answer answer) {
-    replica_.send(reload.part.coordinator, cluster::Vote{reload.part.revision, answer.error_text});
+    cluster_.replica().send(reload.part.coordinator, cluster::Vote{reload.part.revision, answer.error_text});
     for (auto& each : rollouts_)
         if (each.rollout.revision().id == reload.part.revision) each.own = std::move(answer);
 }
 
 // ---- the head of the history ------------------------------------------------------------------------------
 
-bool Director::is_applying() const {
-    const bool waits_to_write = !history_.is_written(last_step_) && behind_.why.empty();
-    return writing_ || waits_to_write ||
-           std::ranges::any_of(reloads_, [](const Reload& each) { return each.role != Reload::Role::alone; });
+bool Director::has_rollout() const {
+    return std::ranges::any_of(reloads_, [](const Reload& each) { return each.role != Reload::Role::alone; });
 }
 
-bool Director::runs_head(Time now) const {
-    const auto* head = history_.head(now);
-    return head == nullptr || head->files->hash == files_.bundle->hash;
-}
-
-// Runs between two reloads, because a reload must not read files that are about to change. True: reloads must wait.
+// True: reloads must wait.
 bool Director::follow_head(Time now) {
-    const bool is_written = history_.is_written(now) && replica_.is_key_written();
-    if (runs_head(now) && is_written) {
-        history_.propose(0);
-        behind_ = {};
-    }
-    if (writing_ || (runs_head(now) && is_written) || behind_.retry > now) return writing_.has_value();
-    const auto* head = history_.head(now);
-    if (!replica_.is_key_written()) {
-        add(WriteFiles{.key = replica_.key(), .key_file = files_.cluster.key_file});
-        writing_ = {.key = replica_.key(), .entry = {}};
-    } else if (!runs_head(now)) {
-        const auto& last = history_.entries().back();
-        if (last.has_lapsed(now) && last.files->hash == files_.bundle->hash && behind_.why.empty())
-            emit(now, events::daemon_event(ev::reload, Level::warning,
-                                           fmt::format("configuration {} was not confirmed within {}; going back to {}",
-                                                       last.revision.number, to_string(last.revision.confirm_within),
-                                                       head->revision.number)));
-        reloads_.push_front(
-            {.id = std::nullopt, .command = {.force = true}, .role = Reload::Role::follower, .files = head->files});
-        return false;
-    } else if (head->lapses() && history_.disk().proposed == 0) {
-        history_.propose(head->files->hash);  // it has missed the rollout, and the files may lapse before a restart
-    } else if (is_history_stored(now)) {      // otherwise a restart would take the files for the operator's
-        add(WriteFiles{head->files, known_texts(), replica_.key(), files_.cluster.key_file, head->revision.restricted});
-        writing_ = {.key = {}, .entry = *head};
-    }
-    return true;
-}
-
-// Replacing a file with one of these texts needs no warning.
-std::vector<std::uint64_t> Director::known_texts() const {
-    auto out = history_.distributed();
-    out.insert(out.end(), former_texts_.begin(), former_texts_.end());
-    return out;
-}
-
-void Director::fall_behind(Time now, std::string why) {
-    if (why != behind_.why) emit(now, events::daemon_event(ev::reload_refused, Level::error, why + "; trying again"));
-    behind_ = {std::move(why), now + kFollowAgain};
+    const auto next = cluster_.follow_head(now, effects());
+    if (next == ClusterAgent::Next::load_head)
+        reloads_.push_front({.id = std::nullopt,
+                             .command = {.force = true},
+                             .role = Reload::Role::follower,
+                             .files = cluster_.history().head(now)->files});
+    return next == ClusterAgent::Next::wait;
 }
 
 bool Director::on(Time now, FilesWritten& written) {
-    const auto writing = std::exchange(writing_, std::nullopt);
-    replaced_ = std::move(written.notes);
-    for (const auto& note : replaced_)
-        emit(now, events::daemon_event(ev::reload, Level::warning, note));
+    cluster_.on_written(now, written, effects());
     // An operator who has edited such a file waits for its reload, which would read the other text.
     std::erase_if(reloads_, [this](const Reload& reload) {
-        const bool is_void = !replaced_.empty() && reload.id && reload.purpose == Reload::Purpose::apply &&
+        const bool is_void = !cluster_.replaced().empty() && reload.id && reload.purpose == Reload::Purpose::apply &&
                              path_of(reload) == start_.config_path;
-        if (is_void) reply(reload, refuse(ErrorName::refused, "another apply came first: " + replaced_.front()));
+        if (is_void)
+            reply(reload, refuse(ErrorName::refused, "another apply came first: " + cluster_.replaced().front()));
         return is_void;
     });
-    if (!written.error.empty()) {
-        fall_behind(now, "cannot " + written.error);
-    } else if (writing && writing->entry) {
-        history_.on_written(*writing->entry);
-        ++desired_.files_written;
-    } else if (writing) {
-        files_.key = writing->key;
-        configure_replica(now);
-    }
     return true;
 }
 

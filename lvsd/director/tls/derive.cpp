@@ -19,11 +19,11 @@ bool Director::on(Time, AcmeReported& reported) {
 }
 
 void Director::offer_certificates(Time now, const ConfigLoaded& candidate) {
-    tls_.offer(now, replica_.shared(), candidate.files.certificates);
+    tls_.offer(now, cluster_.replica().shared(), candidate.files.certificates);
 }
 
 CertificateFiles Director::certificates_after(const Reload& reload) const {
-    return tls_.preview(replica_.shared(), reload.candidate->files.certificates, reload.missing_files());
+    return tls_.preview(cluster_.replica().shared(), reload.candidate->files.certificates, reload.missing_files());
 }
 
 void Director::derive_tls(Time now, const Observed& observed) {
@@ -34,21 +34,22 @@ void Director::derive_tls(Time now, const Observed& observed) {
     // Few configurations need the roles, and there can be a thousand routers.
     const bool is_any_master =
         !config.acme.accept_terms || config.routers.empty() || std::ranges::any_of(config.routers, is_master);
-    TlsFacts facts{.id = replica_.id(),
-                   .name = replica_.name(),
-                   .connected = replica_.connected(),
-                   .is_settled = replica_.is_settled(),
-                   .is_shared = replica_.is_shared_everywhere(),
-                   .is_serving = desired_.is_serving() && !is_applying(),  // an order needs the files of an apply
+    const bool is_applying = has_rollout() || cluster_.is_writing(now);
+    TlsFacts facts{.id = cluster_.replica().id(),
+                   .name = cluster_.replica().name(),
+                   .connected = cluster_.replica().connected(),
+                   .is_settled = cluster_.replica().is_settled(),
+                   .is_shared = cluster_.replica().is_shared_everywhere(),
+                   .is_serving = desired_.is_serving() && !is_applying,  // an order needs the files of an apply
                    .is_master = is_any_master,
-                   .key_generation = replica_.key_generation(),
-                   .removed = replica_.removed()};
+                   .key_generation = cluster_.replica().key_generation(),
+                   .removed = cluster_.replica().removed()};
     facts.members.emplace();
-    for (const auto& member : replica_.members())
+    for (const auto& member : cluster_.replica().members())
         facts.members->insert(member.id);
     std::vector<events::Event> events;
-    if (!tls_.update(now, observed.wall_seconds, replica_.shared(), std::move(facts), config, files_.certificates,
-                     events))
+    if (!tls_.update(now, observed.wall_seconds, cluster_.replica().shared(), std::move(facts), config,
+                     files_.certificates, events))
         return;
     emit(now, std::move(events));
     sources_.certificates = tls_.generation();

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Owns the handoff (handoff.hpp), and all that waits until the state directory has it: replies, and new IPVS services.
+// Only its functions can change the handoff, so no change lacks a new serial number. Pure. Owner: the director.
+#pragma once
+
+#include <deque>
+
+#include "lvsd/director/part.hpp"
+#include "lvsd/state/problems.hpp"
+
+namespace lvs::director {
+
+class HandoffWriter {
+public:
+    // `orders`: the replicated overrides, restored from the same handoff. It must outlive the writer.
+    HandoffWriter(Handoff former, bool is_stored, const cluster::ReplicatedSet& orders);
+
+    [[nodiscard]] const Handoff& operator*() const { return handoff_; }
+    [[nodiscard]] const Handoff* operator->() const { return &handoff_; }
+    template <class T>
+    void set(T Handoff::*member, const std::type_identity_t<T>& value) {
+        if (handoff_.*member == value) return;
+        handoff_.*member = value;
+        is_modified_ = true;
+    }
+    void write_again() { is_modified_ |= handoff_.serial != 0; }
+    [[nodiscard]] bool is_modified() const;  // since the last update()
+
+    // A new IPVS service waits until the state directory names it. Otherwise a crash could leave it in the kernel for ever.
+    void own(Time now, const ipvs::ServiceKey& key);
+    [[nodiscard]] const std::set<ipvs::ServiceKey>& held_back() const { return held_back_; }
+    [[nodiscard]] std::set<ipvs::ServiceKey> take_released(Time now);  // these wait no longer
+    // A service that is no longer desired stays in the handoff until it has left the kernel.
+    void retire(const ipvs::ServiceKey& key);
+    void forget_retired(const ipvs::Table& desired, const ipvs::Owned& in_kernel);
+
+    // Replies once the changes of this step are stored, or with `not_stored` after a failure or kStoreTimeout.
+    void reply_when_stored(Time now, RequestId id, dbus::Answer stored, dbus::Answer not_stored);
+    // Call it at the end of a step. All changes of the step get one new serial number.
+    void update(Time now, Effects& out);
+    // Returns the version of the orders that the state directory has from now on; absent: the same as before.
+    [[nodiscard]] std::optional<cluster::Version> on_stored(Time now, const Stored& stored, Effects& out);
+    [[nodiscard]] bool is_idle(Time now) const;  // lvsd may exit
+
+    // Damage of the state directory that the start has found. Its alert lasts for an hour, or until forget_damage().
+    void report_damage(Time now, const std::string& damage, Effects& out);
+    void forget_damage() { damage_.set({}); }
+
+    [[nodiscard]] std::optional<Time> deadline(bool is_running) const;
+    void describe(state::Problems& out) const;
+    [[nodiscard]] std::uint64_t generation() const { return failure_.generation + damage_.generation; }
+
+private:
+    struct Unstored {  // a reply that waits for the state directory
+        RequestId id{};
+        dbus::Answer stored, not_stored;
+        Time deadline{};
+        std::uint64_t serial = 0;  // the handoff that has the command; 0: the next one
+    };
+    [[nodiscard]] bool is_writing() const { return answered_ != handoff_.serial; }
+    [[nodiscard]] bool is_overdue(Time now) const { return is_writing() && now >= since_ + kStoreTimeout; }
+    void set_failure(Time now, const std::string& failure, Effects& out);
+    void send_replies(Time now, Effects& out);
+
+    Handoff handoff_;
+    bool is_modified_;
+    std::uint64_t written_ = handoff_.serial, answered_ = handoff_.serial;  // serial numbers
+    Time since_{};                                                          // when the oldest unanswered write began
+    std::optional<Time> retry_;
+    Versioned<std::string> failure_, damage_;
+    Time damage_ends_{};
+    std::deque<Unstored> unstored_;
+
+    const cluster::ReplicatedSet& orders_;
+    std::uint64_t orders_generation_ = orders_.generation();  // the handoff has this one
+    std::map<std::uint64_t, cluster::Version>
+        unstored_orders_;  // by the serial number of the first handoff that has them
+
+    std::set<ipvs::ServiceKey> held_back_;
+    std::uint64_t held_back_until_ = 0;  // a serial number
+    std::set<ipvs::ServiceKey> retiring_ = handoff_.owned;
+};
+
+}  // namespace lvs::director
