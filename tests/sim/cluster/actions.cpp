@@ -180,7 +180,7 @@ void World::act(const Action& action) {
         for (auto& each : hosts)
             if (each.daemon && (is_for_all || &each == &host)) command_server(each, random);
     if (kind == Kind::router_command) command_router(host, random);
-    if (kind == Kind::member_command) daemon->command({Verb::member, "", random.chance(50) ? "leave" : "join", ""});
+    if (kind == Kind::member_command) daemon->command(random.chance(50) ? dbus::Command(dbus::Leave{}) : dbus::Join{});
 }
 
 void World::disturb(Kind kind, Host& host, Random& random) {
@@ -423,7 +423,7 @@ void World::heal() {
     wait(2s);
     for (auto& host : hosts) {
         host.holds.clear();
-        host.daemon->command({Verb::member, "", "join", ""});
+        host.daemon->command(dbus::Join{});
         auto routers = host.daemon->desired().handoff->held;
         for (const auto& router : config_.routers)
             routers.insert(router.name);

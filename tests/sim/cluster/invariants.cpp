@@ -408,7 +408,8 @@ void World::check_settled(Host& host) {
         fail(host, "another director is missing on the cluster link, or differs");
     // A healthy cluster has no alert. These two follow from overrides and from checks that cannot pass.
     for (const auto& alert : host.daemon->status().daemon.alerts)
-        if (alert.kind != "server-down" && alert.kind != "service-down") fail(host, "alert: " + alert.summary);
+        if (alert.kind != state::AlertKind::server_down && alert.kind != state::AlertKind::service_down)
+            fail(host, "alert: " + alert.summary);
 }
 
 void World::check_masters() {
