@@ -117,7 +117,7 @@ function serverRow(service, server, now, isOld) {
     const overrides = server.overrides.map(each => line(toned("warning",
         [each.kind, each.local && "only on this director", each.reason, each.expires_us && `ends in ${span(each.expires_us - now)}`].filter(Boolean).join(", "))));
     return element("tr", {class: "server"}, cell(server.name ? `${server.name} ` : "", server.address, toned("dim", server.added ? " (added at run time)" : "")),
-        cell(toned(server.routes.some(each => each.outlier || each.down) ? "warning" : "dim", server.reason),
+        cell(toned(server.pools.some(each => each.outlier || each.down) ? "warning" : "dim", server.reason),
             server.responses.requests ? line(responsesText(server.responses)) : "", ...overrides),
         cell(toned(server.state, server.state)), cell(since(server.since_us, now)), cell(`weight ${server.effective_weight}`),
         ...trafficCells(server, isOld), cell(...orders));

@@ -46,25 +46,26 @@ Result<void> validate_added(VirtualService service, const RealServer& server, st
     return {};
 }
 
-Result<std::vector<HttpRoute*>> routes_for(VirtualService& service, std::string_view name) {
+Result<std::vector<Pool*>> pools_for(VirtualService& service, std::string_view name) {
     if (!service.has_routes() && name.empty()) return {};
     if (!service.has_routes()) return refuse_server(fmt::format("{} has no routes; leave out `--route`", service.name));
-    std::vector<HttpRoute*> out;
+    std::vector<Pool*> out;
     std::string names;
     for (auto& route : service.routes) {
         if (!takes_servers(route)) continue;
         names += (names.empty() ? "" : ", ") + name_of(route);
-        if (name.empty() || name == name_of(route)) out.push_back(&route);
+        if (!name.empty() && name != name_of(route)) continue;
+        if (!name.empty() && route.number != 0)  // after a reload, that number may mean another route
+            return refuse_server(fmt::format("route {} has only a number; give it a `name` in the file", name));
+        out.push_back(&service.pools[std::get<ToPool>(route.action).pool]);
     }
     if (names.empty()) return refuse_server(fmt::format("no route of {} takes servers", service.name));
     if (out.empty())
         return refuse_server(
             fmt::format("{} has no route {} with servers; give `--route` with one of {}", service.name, name, names));
-    if (!name.empty() && out.front()->number != 0)  // after a reload, that number may mean another route
-        return refuse_server(fmt::format("route {} has only a number; give it a `name` in the file", name));
-    const auto reference = [](const RouteServer& each) { return ServerReference(each.host, each); };
-    const auto is_like_first = [&](const HttpRoute* route) {
-        return std::ranges::is_permutation(route->servers, out.front()->servers, {}, reference, reference);
+    const auto reference = [](const PoolServer& each) { return ServerReference(each.host, each); };
+    const auto is_like_first = [&](const Pool* pool) {
+        return std::ranges::is_permutation(pool->servers, out.front()->servers, {}, reference, reference);
     };
     if (std::ranges::all_of(out, is_like_first)) return out;
     return refuse_server(
@@ -72,26 +73,26 @@ Result<std::vector<HttpRoute*>> routes_for(VirtualService& service, std::string_
 }
 
 // The file has the servers in the order in which the routes first name them.
-void order_by_routes(VirtualService& service) {
+void order_by_pools(VirtualService& service) {
     std::map<ServerReference, std::size_t> places;
-    for (const auto& route : service.routes)
-        for (const auto& server : route.servers)
+    for (const auto& pool : service.pools)
+        for (const auto& server : pool.servers)
             places.emplace(ServerReference{server.host, server}, places.size());
     std::ranges::sort(service.servers, {}, [&places](const RealServer& server) {
         return places.at({server.host, server.address});
     });
 }
 
-// The server is in VirtualService::servers already. It then has the checks of all its routes, as if the file had it.
-void join_routes(VirtualService& service, std::span<HttpRoute* const> routes, const Endpoint& address) {
+// The server is in VirtualService::servers already. It then has the checks of all its pools, as if the file had it.
+void join_pools(VirtualService& service, std::span<Pool* const> pools, const Endpoint& address) {
     const auto is_it = [&address](const auto& host, const Endpoint& at) { return host.empty() && at == address; };
     auto& server =
         *std::ranges::find_if(service.servers, [&](const auto& each) { return is_it(each.host, each.address); });
     const auto former = std::exchange(server.checks, {});
-    std::vector<RouteServer*> uses;
-    for (auto& route : service.routes) {
-        if (std::ranges::count(routes, &route) != 0) route.servers.emplace_back(address).checks = route.checks;
-        for (auto& each : route.servers)
+    std::vector<PoolServer*> uses;
+    for (auto& pool : service.pools) {
+        if (std::ranges::count(pools, &pool) != 0) pool.servers.emplace_back(address).checks = pool.checks;
+        for (auto& each : pool.servers)
             if (is_it(each.host, each)) uses.push_back(&each);
     }
     for (auto* use : uses) {
@@ -101,17 +102,17 @@ void join_routes(VirtualService& service, std::span<HttpRoute* const> routes, co
     }
     for (auto* use : uses)
         if (use->checks == server.checks) use->checks.reset();
-    order_by_routes(service);
+    order_by_pools(service);
 }
 
 }  // namespace
 
 bool share_checks(const VirtualService& service) {
     const auto& servers = service.servers;
-    const auto checks_apart = [](const HttpRoute& route) {
-        return std::ranges::any_of(route.servers, [](const RouteServer& each) { return each.checks.has_value(); });
+    const auto checks_apart = [](const Pool& pool) {
+        return std::ranges::any_of(pool.servers, [](const PoolServer& each) { return each.checks.has_value(); });
     };
-    return !servers.empty() && std::ranges::none_of(service.routes, checks_apart) &&
+    return !servers.empty() && std::ranges::none_of(service.pools, checks_apart) &&
            std::ranges::all_of(
                servers, [&servers](const RealServer& server) { return server.checks == servers.front().checks; });
 }
@@ -124,8 +125,8 @@ void set_added_servers(VirtualService& service, RealServer settings) {
 Result<void> add_server(VirtualService& service, const Endpoint& address, std::optional<Weight> weight,
                         std::string_view route, std::span<const KindSpec> kinds) {
     auto settings = service.added_servers ? *service.added_servers : usual_server(service);
-    const auto routes = routes_for(service, route);
-    if (!routes) return std::unexpected(routes.error());
+    const auto pools = pools_for(service, route);
+    if (!pools) return std::unexpected(pools.error());
 
     const auto is_there = [&address](const RealServer& each) { return each.host.empty() && each.address == address; };
     const auto known = std::ranges::find_if(service.servers, is_there);
@@ -134,9 +135,9 @@ Result<void> add_server(VirtualService& service, const Endpoint& address, std::o
     server.address = address;
     server.weight = weight.value_or(server.weight);
     const auto& list_key = *std::ranges::find(model::service_members().keys(), "servers", &KeySpec::key);
-    const auto count = routes->empty() ? service.servers.size() : routes->front()->servers.size();
+    const auto count = pools->empty() ? service.servers.size() : pools->front()->servers.size();
     const bool is_listed =
-        routes->empty() ? !is_new : std::ranges::count(routes->front()->servers, address, &RouteServer::endpoint) != 0;
+        pools->empty() ? !is_new : std::ranges::count(pools->front()->servers, address, &PoolServer::endpoint) != 0;
     if (is_listed || (service.sorry_server && is_there(*service.sorry_server)))
         return refuse_server(fmt::format("{} already has server {}", service.name, to_string(address)));
     if (!is_new && *known != server)
@@ -149,7 +150,7 @@ Result<void> add_server(VirtualService& service, const Endpoint& address, std::o
     if (auto valid = validate_added(service, server, kinds); !valid) return valid;
 
     if (is_new) service.servers.push_back(std::move(server));
-    if (service.has_routes()) join_routes(service, *routes, address);
+    if (service.has_routes()) join_pools(service, *pools, address);
     set_added_servers(service, std::move(settings));
     return {};
 }

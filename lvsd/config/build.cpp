@@ -16,8 +16,8 @@ namespace {
 
 class ServiceBuilder {
 public:
-    ServiceBuilder(std::span<const KindSpec> kinds, const ReadFile& read_file, Report& report)
-        : files_(read_file), checks_(kinds, files_, report), report_(report) {}
+    ServiceBuilder(std::span<const KindSpec> kinds, const ReadFile& read_file, ServerGroups groups, Report& report)
+        : groups_(std::move(groups)), files_(read_file), checks_(kinds, files_, report), report_(report) {}
 
     ServiceDraft build(const std::string& name, const Value& value) {
         where_ = fmt::format("[virtual_service.{}]", name);
@@ -31,12 +31,13 @@ public:
         settle(out.service.tunnel);
         if (model::is_tcp_proxy(out.service) && !out.fields.given("routes") && !out.fields.given("stream_timeout"))
             out.service.proxy.stream_timeout = {};
-        if (out.fields.given("routes") && !out.fields.given("scheduler")) out.service.scheduler = HttpRoute().scheduler;
+        if (out.fields.given("routes") && !out.fields.given("scheduler")) out.service.scheduler = Pool().scheduler;
         RouteValues(out.fields, files_, report_).read(out.service);
         const bool has_address = std::holds_alternative<Endpoint>(out.service.match);
         checks_.follow(has_address ? to_string(out.service.protocol) : "");
         out.checks = checks_.read(out.fields, where_).value_or(std::vector<CheckDraft>{});
         read_servers(out);
+        take_group(out, groups_, report_);
         return out;
     }
 
@@ -173,18 +174,20 @@ private:
         const auto& spec = spec_of(model::service_members().keys(), "routes");
         each_item(out.fields, spec, where_, report_, [&](const Value& given, std::string_view where) {
             const auto& table = *out.route_tables.emplace_back(std::make_shared<const Value>(given));
-            auto route = default_route(out.service);
-            auto fields = read_object(&route, model::http_route_members(), table, where, report_);
-            RouteValues(fields, files_, report_).read(route);
+            auto entry = default_route(out.service);
+            auto fields = read_object(&entry, model::http_route_members(), table, where, report_);
+            RouteValues(fields, files_, report_).read(entry.route);
+            if (const auto* name = fields.get<std::string>("group"); name != nullptr && groups_.contains(*name))
+                entry.pool.group = groups_.at(*name);
             const auto checks = checks_.read(fields, where);
-            if (checks) route.checks = checks_in(*checks);
+            if (checks) entry.pool.checks = checks_in(*checks);
             const List none, *list = servers_in(*fields.table);
             for (const auto& item : list != nullptr ? *list : none)
                 if (auto server = read_server(item, out)) {
                     if (!server->checks) server->checks = checks;
-                    add_server(out, route, std::move(*server), report_);
+                    add_server(out, entry.pool, std::move(*server), report_);
                 }
-            out.service.routes.push_back(std::move(route));
+            add_route(out.service, std::move(entry));
             out.routes.push_back(std::move(fields));
         });
         number_routes(out.service.routes);
@@ -288,6 +291,7 @@ private:
                std::ranges::any_of(service.more, [first](const Endpoint& other) { return other.port != first->port; });
     }
 
+    ServerGroups groups_;
     NamedFiles files_;
     CheckBuilder checks_;
     Report& report_;
@@ -378,7 +382,7 @@ Draft build(const Value& root, std::span<const KindSpec> kinds, const ReadFile& 
         if (entry.key == "virtual_router") {
             build_named(entry, out.routers, report, build_router);
         } else if (entry.key == "virtual_service") {
-            ServiceBuilder builder(kinds, read_file, report);
+            ServiceBuilder builder(kinds, read_file, read_groups(root), report);
             build_named(entry, out.services, report, [&builder](const std::string& name, const Value& value, Report&) {
                 return builder.build(name, value);
             });
@@ -412,6 +416,7 @@ VirtualService plain(ServiceDraft&& draft) {
         service.servers.push_back(plain(std::move(server), checks));
     if (draft.sorry_server) service.sorry_server = plain(std::move(*draft.sorry_server), {});
     settle_route_checks(service, checks);
+    merge_pools(service);
     set_added_servers(service, plain(std::move(draft.added_servers), checks));
     return std::move(service);
 }

@@ -108,7 +108,7 @@ void RouteValues::read(HttpRoute& route) {
     read_hosts("host", route.match.hosts, route.match.exact_host);
     read_hosts("sni", route.match.snis, false);
     read("client", route.match.clients);
-    read(route.rules, route.settings, route.action.respond);
+    read(route.rules, route.settings, fixed_status(route.action));
 }
 
 void RouteValues::read(VirtualService& service) {
@@ -127,8 +127,8 @@ std::vector<Check> checks_in(const std::vector<CheckDraft>& drafts) {
     return out;
 }
 
-void add_server(ServiceDraft& service, HttpRoute& route, ServerDraft&& server, Report& report) {
-    RouteServer own(server.server.address, server.server.host);
+void add_server(ServiceDraft& service, Pool& pool, ServerDraft&& server, Report& report) {
+    PoolServer own(server.server.address, server.server.host);
     const auto address = written_address(server.server);
     if (server.address_known && own.port == 0)
         return report.add(server.place,
@@ -137,10 +137,10 @@ void add_server(ServiceDraft& service, HttpRoute& route, ServerDraft&& server, R
     const auto [at, is_new] = service.route_servers.try_emplace({own.host, own}, service.servers.size());
     if (is_new) {
         service.servers.push_back(std::move(server));
-        return route.servers.push_back(std::move(own));
+        return pool.servers.push_back(std::move(own));
     }
     auto& known = service.servers[at->second];
-    if (std::ranges::any_of(route.servers,
+    if (std::ranges::any_of(pool.servers,
                             [&](const auto& each) { return each.endpoint() == own && each.host == own.host; }))
         return report.add(server.place, fmt::format("server {} is twice in this route; remove one", address));
     if (known.server != server.server)
@@ -152,7 +152,7 @@ void add_server(ServiceDraft& service, HttpRoute& route, ServerDraft&& server, R
         for (const auto& each : server.checks.value_or(service.checks))
             if (std::ranges::count(*known.checks, each.check, &CheckDraft::check) == 0) known.checks->push_back(each);
     }
-    route.servers.push_back(std::move(own));
+    pool.servers.push_back(std::move(own));
 }
 
 // Routes with equal secrets get the same number, so that validate() finds them.
@@ -171,8 +171,8 @@ void number_routes(std::vector<HttpRoute>& routes) {
 
 void settle_route_checks(VirtualService& service, const std::vector<Check>& of_service) {
     const auto servers = servers_by_reference(service);
-    for (auto& route : service.routes)
-        for (auto& each : route.servers) {
+    for (auto& pool : service.pools)
+        for (auto& each : pool.servers) {
             const auto& all = servers.at({each.host, each})->checks;
             if ((each.checks ? *each.checks : of_service) == all)
                 each.checks.reset();

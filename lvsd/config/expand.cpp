@@ -107,7 +107,7 @@ private:
         const auto there = std::ranges::find(out, entry.key, &Entry::key);
         const bool per_file = entry.key == "include" || entry.key.ends_with("_defaults");
         if (there == out.end()) return out.push_back(std::move(entry));
-        if (per_file || entry.key == "server_template" || entry.key == "server_group") return;
+        if (per_file || entry.key == "server_template") return;
         auto* known = std::get_if<Table>(&there->value.data);
         auto* more = std::get_if<Table>(&entry.value.data);
         if (known == nullptr || more == nullptr) return;
@@ -119,7 +119,7 @@ private:
             const auto [at, fresh] = names.emplace(each.key, each.place);
             if (fresh)
                 known->push_back(std::move(each));
-            else
+            else if (entry.key != "server_group")  // collect() has reported it
                 report_.add(each.place, fmt::format("`{}` is already defined on {}; rename or remove one", each.key,
                                                     report_.where(at->second, each.place)));
         }
@@ -128,6 +128,7 @@ private:
     void expand_service(Value& value, const Value* of_services, const Value* of_servers) {
         auto* service = std::get_if<Table>(&value.data);
         if (service == nullptr) return;
+        add_group_keys(*service, of_services);
         merge(*service, of_services);
         add_groups(*service);
         if (of_servers != nullptr && find(*service, "added_servers") == nullptr)
@@ -149,13 +150,48 @@ private:
     void expand_route(Value& value, const Value* of_servers) {
         auto* route = std::get_if<Table>(&value.data);
         if (route == nullptr) return;
-        if (const auto* group = find(*route, "group"))
-            if (std::holds_alternative<std::string>(group->value.data)) add_groups(*route, *group, {group->value});
+        if (const auto* group = find(*route, "group");
+            group && std::holds_alternative<std::string>(group->value.data)) {
+            const auto name = group->value;
+            add_groups(*route, *group, {name});
+            copy_keys(*route, name, {"scheduler", "check", "checks"});
+        }
         const auto servers = std::ranges::find(*route, std::string_view("servers"), &Entry::key);
         auto* list = servers != route->end() ? std::get_if<List>(&servers->value.data) : nullptr;
         if (list != nullptr)
             for (auto& server : *list)
                 expand_server(server, of_servers);
+    }
+
+    // Null: there is no such group.
+    const Table* group_named(const Value& name) const {
+        const auto* text = std::get_if<std::string>(&name.data);
+        const auto found = text != nullptr ? groups_.find(*text) : groups_.end();
+        return found != groups_.end() ? &std::get<Table>(found->second->data) : nullptr;
+    }
+
+    void copy_keys(Table& owner, const Value& name, std::initializer_list<std::string_view> keys) const {
+        const auto* group = group_named(name);
+        if (group == nullptr) return;
+        Table more;
+        for (const auto key : keys)
+            if (const auto* entry = find(*group, key); entry && !excludes(owner, key)) more.push_back(*entry);
+        owner.insert(owner.end(), more.begin(), more.end());
+    }
+
+    // The keys of a group count before [service_defaults], which may also name the group.
+    void add_group_keys(Table& service, const Value* of_services) {
+        const auto* groups = find(service, "groups");
+        if (groups == nullptr && of_services != nullptr) groups = find(std::get<Table>(of_services->data), "groups");
+        if (groups == nullptr || !std::holds_alternative<List>(groups->value.data)) return;
+        const auto names = std::get<List>(groups->value.data);
+        if (names.size() == 1)
+            return copy_keys(service, names.front(), {"scheduler", "persistence", "check", "checks"});
+        for (const auto& name : names)
+            if (const auto* group = group_named(name); group != nullptr && group->size() > 1)
+                report_.add(name.place, fmt::format("group {} has more keys than `servers`, so it must be the only one "
+                                                    "here; move those keys into the service",
+                                                    show(name)));
     }
 
     void add_groups(Table& service) {

@@ -199,6 +199,14 @@ std::string comment_lines(std::string_view text) {
     return out;
 }
 
+std::map<std::string, const ServerGroup*> groups_of(const VirtualService& service) {
+    std::map<std::string, const ServerGroup*> out{{service.group.name, &service.group}};
+    for (const auto& pool : service.pools)
+        out.emplace(pool.group.name, &pool.group);
+    out.erase("");
+    return out;
+}
+
 class Printer {
 public:
     Printer(std::span<const KindSpec> kinds, Style style, std::span<const Comment> comments)
@@ -219,6 +227,7 @@ public:
         for (const auto& tracker : config.trackers)
             section({"tracker", tracker.name}, model::tracker_members(), &tracker,
                     [&tracker](std::string_view key) { return target_of(tracker, key); });
+        print_groups(config);
         for (const auto& service : config.services)
             print(service);
         std::string head;
@@ -238,8 +247,9 @@ public:
         FlatSettings out;
         const auto defaults = defaults_for(service);
         const auto match = [&](std::string_view key) {
-            return key.starts_with("address") || key == "fwmark" || key == "family" ? part_of_service(service, key)
-                                                                                    : "";
+            return key.starts_with("address") || key == "fwmark" || key == "family" || key == "groups"
+                       ? part_of_service(service, key)
+                       : "";
         };
         add_flat(out, "", model::service_members(), &service, match, &defaults);
         const auto inherited = inherited_from(service);
@@ -258,16 +268,21 @@ public:
         const auto usual = default_route(service);
         for (const auto& route : service.routes) {
             const auto part = "route " + name_of(route);
-            const auto written = [&](const RouteServer& each) {
+            const auto entry = entry_of(service, route);
+            const auto& pool = entry.pool;
+            const auto written = [&](const PoolServer& each) {
                 return toml_text(each.host.empty() ? to_string(each) : written_address(*servers.at({each.host, each})));
             };
             const auto plain = [&](std::string_view key) {
-                if (key == "checks" && route.checks && route.checks->empty()) return std::string("[]");
-                return key == "servers" ? toml_list(route.servers, written) : "";
+                if (key == "checks" && pool.checks && pool.checks->empty()) return std::string("[]");
+                if (key == "group" && !pool.group.name.empty()) return toml_text(pool.group.name);
+                return key == "servers" ? toml_list(pool.servers, written) : "";
             };
-            add_flat(out, part, model::http_route_members(), &route, plain, &usual);
-            if (route.checks) add_flat(out, " of " + part, *route.checks);
+            add_flat(out, part, model::http_route_members(), &entry, plain, &usual);
+            if (pool.checks) add_flat(out, " of " + part, *pool.checks);
         }
+        for (const auto& [name, group] : groups_of(service))
+            add_flat(out, "group " + name, model::group_members(), group);
         return out;
     }
 
@@ -315,6 +330,9 @@ public:
             take(name, "", "");
             each_shared(name, model::service_members(), &service, &defaults, plain, take);
             each_server(name, service, take);
+            for (const auto& [group_name, group] : groups_of(service))
+                for (const auto& [key, text] : values_of(model::group_members(), group, nullptr, none))
+                    take(name, key, fmt::format("{} {}", group_name, text));
         }
     }
 
@@ -411,16 +429,53 @@ private:
         defaults.persistence_prefix = service.family == Family::ipv4 ? 32 : 128;
         defaults.on_failure = model::usual_on_failure(service, templates_expire_);
         if (model::is_tcp_proxy(service)) defaults.proxy.stream_timeout = {};
-        if (service.has_routes()) defaults.scheduler = HttpRoute().scheduler;
+        if (service.has_routes()) defaults.scheduler = Pool().scheduler;
         return defaults;
+    }
+
+    // Servers inherit from the service that uses them. So a group gets only the keys on which all its users agree.
+    void print_groups(const Config& config) {
+        std::map<std::string, const ServerGroup*> groups;
+        for (const auto& service : config.services) {
+            auto own = groups_of(service);
+            if (own.empty()) continue;
+            groups.merge(own);
+            if (!service.group.name.empty()) add_user(service.group, {{"servers", servers_of(service)}});
+            each_route(service, [this](const ServerGroup& group, const Settings& values) { add_user(group, values); });
+        }
+        for (const auto& [name, group] : groups) {
+            const auto& common = in_groups_.at(name);
+            const auto plain = [&common](std::string_view key) -> std::string {
+                const auto found = std::ranges::find(common, key, &Settings::value_type::first);
+                if (found != common.end()) return found->second;
+                return key == "servers" ? "[]" : "";
+            };
+            section({"server_group", name}, model::group_members(), group, plain);
+        }
+    }
+
+    void add_user(const ServerGroup& group, const Settings& values) {
+        if (group.name.empty()) return;
+        auto& common = in_groups_.try_emplace(group.name, values).first->second;
+        std::erase_if(common, [&values](const auto& each) {
+            return std::ranges::count(values, each) == 0 ||
+                   std::ranges::count(group_keys(), each.first, &KeySpec::key) == 0;
+        });
+    }
+
+    Settings without_keys_of(const ServerGroup& group, Settings values) const {
+        if (const auto found = in_groups_.find(group.name); found != in_groups_.end())
+            for (const auto& each : found->second)
+                std::erase(values, each);
+        if (group.persistence) std::erase_if(values, [](const auto& each) { return each.first == "persistence"; });
+        return values;
     }
 
     void print(const VirtualService& service) {
         const auto defaults = defaults_for(service);
-        section({"virtual_service", service.name},
-                values_of(
-                    model::service_members(), &service, &defaults,
-                    [this, &service](std::string_view key) { return part_of_service(service, key); }, style_));
+        const auto plain = [this, &service](std::string_view key) { return part_of_service(service, key); };
+        auto values = values_of(model::service_members(), &service, &defaults, plain, style_);
+        section({"virtual_service", service.name}, without_keys_of(service.group, std::move(values)));
     }
 
     std::string part_of_service(const VirtualService& service, std::string_view key) {
@@ -436,6 +491,7 @@ private:
         if (key == "addresses" && !service.more.empty())
             return toml_list(addresses_of(service), toml_text_of<Endpoint>);
         if (key.starts_with("check") && share_checks(service)) return checks_of(service.servers.front().checks, key);
+        if (key == "groups" && !service.group.name.empty()) return fmt::format("[{}]", toml_text(service.group.name));
         if (key == "routes" && service.has_routes()) return routes_of(service);
         if (key == "servers" && !service.has_routes()) return servers_of(service);
         if (key == "sorry_server" && service.sorry_server)
@@ -454,27 +510,36 @@ private:
         return inline_table(values_of(model::server_members(), &*service.added_servers, &defaults, plain, style_));
     }
 
-    // Each route has its servers in full, as the file must have them.
     std::string routes_of(const VirtualService& service) {
+        std::string out = "[\n";
+        each_route(service, [&](const ServerGroup& group, const Settings& values) {
+            out += fmt::format("    {},\n", inline_table(without_keys_of(group, values)));
+        });
+        return out + "]";
+    }
+
+    // The settings of each route include those of its pool, with the servers in full.
+    void each_route(const VirtualService& service,
+                    const std::function<void(const ServerGroup&, const Settings&)>& take) {
         const bool shared = share_checks(service);
         const auto servers = servers_by_reference(service);
         const auto defaults = default_route(service);
-        std::string out = "[\n";
         for (const auto& route : service.routes) {
-            const auto print = [&](const RouteServer& each) {
+            const auto entry = entry_of(service, route);
+            const auto& pool = entry.pool;
+            const auto print = [&](const PoolServer& each) {
                 const auto& whole = *servers.at({each.host, each});
                 const auto& checks = each.checks ? *each.checks : whole.checks;
-                return server(service, whole, (route.checks ? checks != *route.checks : !shared) ? &checks : nullptr,
-                              route.checks.has_value());
+                return server(service, whole, (pool.checks ? checks != *pool.checks : !shared) ? &checks : nullptr,
+                              pool.checks.has_value());
             };
             const auto plain = [&](std::string_view key) -> std::string {
-                if (key.starts_with("check")) return route.checks ? checks_of(*route.checks, key, true) : "";
-                return key == "servers" && takes_servers(route) ? toml_list(route.servers, print) : "";
+                if (key.starts_with("check")) return pool.checks ? checks_of(*pool.checks, key, true) : "";
+                if (key == "group" && !pool.group.name.empty()) return toml_text(pool.group.name);
+                return key == "servers" && takes_servers(route) ? toml_list(pool.servers, print) : "";
             };
-            const auto values = values_of(model::http_route_members(), &route, &defaults, plain, style_, is_shared_);
-            out += fmt::format("    {},\n", inline_table(values));
+            take(pool.group, values_of(model::http_route_members(), &entry, &defaults, plain, style_, is_shared_));
         }
-        return out + "]";
     }
 
     std::string servers_of(const VirtualService& service) {
@@ -535,7 +600,8 @@ private:
     std::span<const KindSpec> kinds_;
     Style style_;
     std::span<const Comment> comments_;
-    std::vector<bool> reported_;  // comments that are printed
+    std::vector<bool> reported_;                 // comments that are printed
+    std::map<std::string, Settings> in_groups_;  // the keys that are printed in each group instead of its users
     std::string out_;
     bool templates_expire_ = false;
     bool is_shared_ = false;  // prints for the comparison between directors

@@ -42,7 +42,7 @@ constexpr std::array<std::string_view, 15> kOnlyOfHttp{"x_forwarded",
                                                        "error_pages",
                                                        "require_client_certificate",
                                                        "rate_limit_by"};
-constexpr std::array<std::string_view, 6> kSchedulersOfProxy{"rr", "wrr", "lc", "wlc", "sh", "mh"};
+constexpr std::array<std::string_view, 7> kSchedulersOfProxy{"rr", "wrr", "lc", "wlc", "sh", "mh", "fo"};
 
 std::string_view hint_without_routes(std::string_view key) {
     if (key == "late_binding") return ", and clients that speak first, unlike those of SMTP or MySQL";
@@ -100,6 +100,23 @@ public:
         if (std::ranges::count(kSchedulersOfProxy, draft_.service.scheduler) == 0) warn("scheduler");
     }
 
+    // The director may give a service with full NAT to lvsd-proxy.
+    void check_fallback() {
+        const auto& service = draft_.service;
+        const auto is_other = [&service](const ServerDraft& each) {
+            return each.address_known && each.server.address.address.family() != service.family;
+        };
+        const bool is_mixed =
+            std::ranges::any_of(draft_.servers, is_other) || (draft_.sorry_server && is_other(*draft_.sorry_server));
+        if (!is_mixed && !service.proxy_protocol_in_kernel) return;
+        if (std::ranges::count(kSchedulersOfProxy, service.scheduler) != 0) return;
+        report_.warn(draft_.fields.place_of("scheduler"),
+                     fmt::format("`scheduler` {} acts as \"wlc\" in lvsd-proxy, which serves {}; choose one of {}",
+                                 in_quotes(service.scheduler),
+                                 is_mixed ? "servers of another IP version" : "this service without lvsd's IPVS module",
+                                 listed(kSchedulersOfProxy, '"')));
+    }
+
 private:
     void check_direct(const std::vector<CheckDraft>& checks) {
         for (const auto& each : checks)
@@ -152,7 +169,7 @@ private:
                    (key == "forward" && draft_.service.forward == Forward::fullnat);
         };
         const bool is_sticky = std::ranges::any_of(
-            draft_.service.routes, [](const HttpRoute& route) { return !route.action.sticky_cookie.empty(); });
+            draft_.service.routes, [](const HttpRoute& route) { return !sticky_cookie(route.action).empty(); });
         for (const auto key : kOfIpvs)
             if (fields.given(key) && !(is_late && is_of_late(key)) && !(is_sticky && key == "drain_timeout"))
                 report_.warn(fields.place_of(key),
@@ -174,11 +191,11 @@ private:
         if (draft_.service.late_binding == model::LateBindingMode::on) check_once();
         check_proxy(draft_.service.proxy);
         const auto is_via = [](const Check& each) { return each.via == Via::service; };
-        const auto has_via = [&is_via](const HttpRoute& each) {
+        const auto has_via = [&is_via](const Pool& each) {
             return each.checks && std::ranges::any_of(*each.checks, is_via);
         };
         if (std::ranges::any_of(draft_.checks, is_via, &CheckDraft::check) ||
-            std::ranges::any_of(draft_.service.routes, has_via))
+            std::ranges::any_of(draft_.service.pools, has_via))
             report_.add(fields.place_of("check"),
                         "`via = \"service\"` goes through IPVS, but lvsd-proxy serves a service with "
                         "`routes`; remove `via`");
@@ -247,7 +264,10 @@ void validate_routes(const ServiceDraft& draft, Report& report) {
     if (draft.fields.given("routes")) return RouteRules(draft, report).check();
     const auto forward = draft.service.forward;
     if (forward == Forward::proxy) RouteRules(draft, report).check_tcp_proxy();
-    if (model::leaves_header_to_proxy(draft.service)) RouteRules(draft, report).check_header_by_proxy();
+    if (model::leaves_header_to_proxy(draft.service))
+        RouteRules(draft, report).check_header_by_proxy();
+    else if (forward == Forward::fullnat)
+        RouteRules(draft, report).check_fallback();
     for (const auto& row : model::proxy_rows()) {
         const auto key = row.key.key;
         if (!draft.fields.given(key) || key == "allow" || key == "deny") continue;

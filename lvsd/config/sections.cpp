@@ -8,15 +8,10 @@
 namespace lvs::config {
 namespace {
 
-constexpr std::array kGroup{
-    KeySpec{.key = "servers",
-            .type = ValueType::servers,
-            .required = true,
-            .min = 0,
-            .max = 16384,
-            .doc = "The servers of the group, as in a service.",
-            .example = R"(["10.0.0.11", "10.0.0.12"])"},
-};
+constexpr std::string_view kGroupDoc =
+    "A named pool of servers. Routes use it in `group`, and services in `groups`. In lvsd-proxy, the "
+    "`upper_threshold` of its servers holds for all of them together, except for a service with several "
+    "groups. IPVS counts for each service.";
 
 constexpr std::array kTop{
     KeySpec{.key = "include",
@@ -75,7 +70,7 @@ std::span<const KeySpec> template_keys() {
     return keys;
 }
 std::span<const KeySpec> group_keys() {
-    return kGroup;
+    return model::group_members().keys();
 }
 std::span<const KeySpec> top_keys() {
     return kTop;
@@ -123,7 +118,7 @@ std::span<const Section> sections() {
         Section{"server_template.NAME",
                 "Defaults for servers that name this template in `template`. A key of the server itself counts first.",
                 template_keys(), "server"},
-        Section{"server_group.NAME", "A named list of servers. Services use it in `groups`.", kGroup},
+        Section{"server_group.NAME", kGroupDoc, group_keys()},
         Section{"service_defaults",
                 "Defaults for every service in this file. A key of the service itself counts first.",
                 model::service_members().keys(), "virtual_service.NAME"},

@@ -441,6 +441,7 @@ void validate(const Draft& draft, std::span<const KindSpec> kinds, Report& repor
     validate_check_headers(draft, kinds, report);
     check_metrics_port(draft, report);
     validate_full_nat(draft, report);
+    validate_groups(draft, report);
     validate_via(draft, kinds, report);
     validate_load(draft, kinds, report);
 }

@@ -109,10 +109,14 @@ public:
         if (route.match.passes_tls()) return check_passed(route);
         check_match(route.match);
         check_action(route);
-        check_shared(route.rules, route.settings, route.scheduler);
+        check_shared(route.rules, route.settings, scheduler_of(route));
     }
 
 private:
+    std::string_view scheduler_of(const HttpRoute& route) const {
+        const auto* pool = pool_of(service_, route);
+        return pool != nullptr ? pool->scheduler : service_.scheduler;
+    }
     void refuse(std::string_view key, std::string message) { report_.add(fields_.place_of(key), std::move(message)); }
     void warn(std::string_view key, std::string message) { report_.warn(fields_.place_of(key), std::move(message)); }
     void needs(std::string_view key, std::string_view other) {
@@ -187,7 +191,7 @@ private:
                                               "see the requests in TLS; remove one of them",
                                               entry.key));
         if (!fields_.given("servers")) report_.add(fields_.place, "this route needs `servers` or `group`");
-        check_shared(route.rules, route.settings, route.scheduler);
+        check_shared(route.rules, route.settings, scheduler_of(route));
     }
 
     void check_paths(std::string_view key, const std::vector<std::string>& paths) {
@@ -242,11 +246,11 @@ private:
     }
 
     void check_rewrite(const HttpRoute& route) {
-        const auto& rewrite = route.action.rewrite;
+        const auto& rewrite = route.path.rewrite;
         const auto paths = path_patterns(route.match);
-        if (route.action.strips_prefix && !rewrite.empty())
+        if (route.path.strips_prefix && !rewrite.empty())
             refuse("rewrite", "`strip_prefix` and `rewrite` cannot be used together; remove one of them");
-        if (route.action.strips_prefix && paths.front().text.empty() && paths.size() == 1)
+        if (route.path.strips_prefix && paths.front().text.empty() && paths.size() == 1)
             needs("strip_prefix", "`path` or `path_prefix`");
         if (rewrite.empty()) return;
         check_template("rewrite", rewrite);
@@ -257,44 +261,58 @@ private:
             warn("rewrite", "`rewrite` replaces a prefix that ends with a slash, so it should end with one, too");
     }
 
+    template <class... Actions>
+    void check_one_action(const std::variant<ToPool, Actions...>& /*action*/) {
+        const std::array keys{Actions::kKey...};
+        const auto count =
+            std::ranges::count(std::array{fields_.given(ToPool::kKey), fields_.given(Actions::kKey)...}, true);
+        if (count == 1) return;
+        const auto others =
+            fmt::format("{} and `{}`", listed(std::span(keys).first(keys.size() - 1), '`'), keys.back());
+        report_.add(fields_.place,
+                    count == 0
+                        ? "this route needs one of `servers`, `group`, " + others
+                        : fmt::format("only one of servers, {} can be used in a route; remove the others", others));
+    }
+
     void check_action(const HttpRoute& route) {
-        const auto& action = route.action;
-        const auto ways = {fields_.given("servers"), !action.redirect.empty() || fields_.is_wrong("redirect"),
-                           fields_.given("respond"), fields_.given("webroot")};
-        if (const auto count = std::ranges::count(ways, true); count != 1)
-            report_.add(fields_.place,
-                        count == 0 ? "this route needs one of `servers`, `group`, `redirect`, `respond` and `webroot`"
-                                   : "only one of servers, `redirect`, `respond` and `webroot` can be used in a "
-                                     "route; remove the others");
+        check_one_action(route.action);
         for (const auto key : kOfServers)
             if (!fields_.given("servers") && fields_.given(key))
                 refuse(key, fmt::format("this route passes no HTTP to servers; remove `{}`", key));
         if (!fields_.given("respond")) needs("body", "`respond`");
-        if (!action.body.empty() && (action.respond == 204 || action.respond == 304))
-            refuse("body", fmt::format("a response with status {} has no body; remove `body`", action.respond));
-        if (action.redirect.empty()) needs("redirect_status", "`redirect`");
-        if (action.redirect_status >= 304 && action.redirect_status <= 306)
-            refuse("redirect_status",
-                   fmt::format("`redirect_status` is {}, expected 301, 302, 303, 307 or 308", action.redirect_status));
-        if (const auto& url = action.redirect; !url.empty() && url != "https") {
-            check_template("redirect", url);
-            if (!is_visible(url) || !(url.starts_with('/') || url.starts_with("${") || url.contains("://")))
-                refuse("redirect", fmt::format(R"(`redirect` is {}, expected "https", a URL or a path such as "/new/")",
-                                               in_quotes(url)));
-        }
+        if (!fields_.given("redirect")) needs("redirect_status", "`redirect`");
         check_rewrite(route);
-        if (!action.webroot.empty()) check_webroot(route);
+        std::visit([&](const auto& action) { this->check(action, route); }, route.action);
     }
 
-    void check_webroot(const HttpRoute& route) {
-        if (!route.action.webroot.starts_with('/'))
-            refuse("webroot",
-                   fmt::format("`webroot` is {}, expected an absolute path", in_quotes(route.action.webroot)));
+    void check(const ToPool& /*action*/, const HttpRoute& /*route*/) {}
+
+    void check(const Respond& action, const HttpRoute& /*route*/) {
+        if (!action.body.empty() && (action.status == 204 || action.status == 304))
+            refuse("body", fmt::format("a response with status {} has no body; remove `body`", action.status));
+    }
+
+    void check(const Redirect& action, const HttpRoute& /*route*/) {
+        if (action.status >= 304 && action.status <= 306)
+            refuse("redirect_status",
+                   fmt::format("`redirect_status` is {}, expected 301, 302, 303, 307 or 308", action.status));
+        const auto& url = action.url;
+        if (url.empty() || url == "https") return;
+        check_template("redirect", url);
+        if (!is_visible(url) || !(url.starts_with('/') || url.starts_with("${") || url.contains("://")))
+            refuse("redirect", fmt::format(R"(`redirect` is {}, expected "https", a URL or a path such as "/new/")",
+                                           in_quotes(url)));
+    }
+
+    void check(const Webroot& action, const HttpRoute& route) {
+        if (!action.directory.starts_with('/'))
+            refuse("webroot", fmt::format("`webroot` is {}, expected an absolute path", in_quotes(action.directory)));
         const auto& paths = route.match.paths;
         if (paths.size() != 1 || !paths.front().ends_with('/') || path_patterns(route.match).size() != 1)
             refuse("webroot",
                    "`webroot` needs a `path` that ends with a slash, such as \"/.well-known/acme-challenge/\"");
-        if (route.action.strips_prefix || !route.action.rewrite.empty())
+        if (route.path.is_given())
             refuse("webroot", "`webroot` cannot be used together with `strip_prefix` or `rewrite`; remove one of them");
     }
 
@@ -342,7 +360,7 @@ void warn_of_shadows(const ServiceDraft& draft, Report& report) {
 
 // The path by which `open` takes requests to the path `guarded` of its servers. Empty: it takes none there.
 std::string detour_to(const std::string& guarded, const HttpRoute& open) {
-    const auto base = open.action.strips_prefix ? "/" : open.action.rewrite;
+    const auto base = open.path.strips_prefix ? "/" : open.path.rewrite;
     const auto prefix = path_patterns(open.match).front();
     if (!base.ends_with('/') || !guarded.starts_with(base) || prefix.is_exact || !open.match.regex.empty()) return {};
     return prefix.text + guarded.substr(base.size() - (prefix.text.ends_with('/') ? 0 : 1));
@@ -367,10 +385,10 @@ void warn_of_detours(const ServiceDraft& draft, Report& report) {
             const auto path = path_patterns(guarded.match).front().text;
             const auto detour = path.empty() ? "" : detour_to(path, open);
             if (detour.empty() || named.contains(detour) || access_of(open.rules) == access_of(guarded.rules) ||
-                open.match.hosts != guarded.match.hosts || guarded.action.strips_prefix ||
-                !guarded.action.rewrite.empty() ||
-                std::ranges::find_first_of(open.servers, guarded.servers) == open.servers.end())
+                open.match.hosts != guarded.match.hosts || guarded.path.is_given())
                 continue;
+            const auto& servers = route_servers(draft.service, open);
+            if (std::ranges::find_first_of(servers, route_servers(draft.service, guarded)) == servers.end()) continue;
             report.warn(
                 draft.routes[i].place,
                 fmt::format("this route takes {} to {} of its servers, without the rules of the route on {}; add a "
@@ -383,7 +401,8 @@ void warn_of_detours(const ServiceDraft& draft, Report& report) {
 void warn_of_unguarded_hosts(const ServiceDraft& draft, Report& report) {
     const auto& routes = draft.service.routes;
     const auto refuses = [](const HttpRoute& route) {
-        return route.rules.filters_clients() || route.rules.needs_client_certificate || route.action.respond >= 400;
+        return route.rules.filters_clients() || route.rules.needs_client_certificate ||
+               fixed_status(route.action) >= 400;
     };
     std::set<std::pair<Endpoint, std::string>> of_any_host;            // servers, by address and host name
     std::set<std::pair<std::vector<std::string>, std::string>> named;  // hosts and path
@@ -393,7 +412,7 @@ void warn_of_unguarded_hosts(const ServiceDraft& draft, Report& report) {
         for (const auto& path : path_patterns(match))
             named.emplace(match.hosts, path.text);
         if (!match.hosts.empty()) continue;
-        for (const auto& server : routes[i].servers)
+        for (const auto& server : route_servers(draft.service, routes[i]))
             of_any_host.emplace(server.endpoint(), server.host);
         if (refuses(routes[i]) && !path_patterns(match).front().text.empty() && guards.size() < 100)
             guards.push_back(i);
@@ -401,12 +420,13 @@ void warn_of_unguarded_hosts(const ServiceDraft& draft, Report& report) {
     for (const auto guard : guards) {
         const auto& guarded = routes[guard];
         const auto path = path_patterns(guarded.match).front().text;
-        const auto is_guarded = [&](const model::RouteServer& server) {
+        const auto is_guarded = [&](const model::PoolServer& server) {
             return of_any_host.empty() || of_any_host.contains({server.endpoint(), server.host});
         };
         const auto open = std::ranges::find_if(routes, [&](const HttpRoute& each) {
             if (each.match.hosts.empty() || each.match.priority < guarded.match.priority || refuses(each) ||
-                std::ranges::none_of(each.servers, is_guarded) || named.contains({each.match.hosts, path}))
+                std::ranges::none_of(route_servers(draft.service, each), is_guarded) ||
+                named.contains({each.match.hosts, path}))
                 return false;
             auto for_all_hosts = each.match;
             for_all_hosts.hosts.clear();

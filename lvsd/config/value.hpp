@@ -17,6 +17,7 @@
 
 #include "lvsd/config/config.hpp"
 #include "lvsd/model/keys.hpp"
+#include "lvsd/model/pools.hpp"
 
 namespace lvs::config {
 
@@ -236,7 +237,7 @@ struct ServerDraft {
     bool address_known = false;                     // false: it could not be read, so no rule uses it
     bool forward_known = false;
 };
-using ServerReference = std::pair<std::string, Endpoint>;  // the host name and the address, as in RouteServer
+using ServerReference = std::pair<std::string, Endpoint>;  // the host name and the address, as in PoolServer
 struct ServiceDraft {
     VirtualService service;  // without servers
     Fields fields;
@@ -285,13 +286,18 @@ void validate_via(const Draft& draft, std::span<const KindSpec> kinds, Report& r
 void validate_routes(const ServiceDraft& draft, Report& report);
 // validate_route.cpp
 void validate_route_keys(const ServiceDraft& draft, Report& report);
-// build_route.cpp. Adds a server to a route, and to the service unless another route has already added it.
-void add_server(ServiceDraft& service, HttpRoute& route, ServerDraft&& server, Report& report);
+// build_route.cpp. Adds a server to a pool, and to the service unless another pool has already added it.
+void add_server(ServiceDraft& service, Pool& pool, ServerDraft&& server, Report& report);
 void number_routes(std::vector<HttpRoute>& routes);  // sets HttpRoute::number
-// Leaves RouteServer::checks only where they differ from those of the server. Call it when the servers are complete.
+// Leaves PoolServer::checks only where they differ from those of the server. Call it when the servers are complete.
 void settle_route_checks(VirtualService& service, const std::vector<Check>& of_service);
 [[nodiscard]] std::vector<Check> checks_in(const std::vector<CheckDraft>& drafts);
 [[nodiscard]] std::map<ServerReference, const RealServer*> servers_by_reference(const VirtualService& service);
+// groups.cpp
+using ServerGroups = std::map<std::string, ServerGroup, std::less<>>;
+[[nodiscard]] ServerGroups read_groups(const Value& root);                         // expand() has reported their errors
+void take_group(ServiceDraft& draft, const ServerGroups& groups, Report& report);  // for `groups`
+void validate_groups(const Draft& draft, Report& report);
 // validate_acme.cpp
 void settle_section(model::Acme& out, const Fields& fields, Report& report);
 void validate_acme(const Draft& draft, Report& report);

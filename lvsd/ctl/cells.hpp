@@ -56,6 +56,7 @@ template <class E>
 [[nodiscard]] Table table_of_servers(std::span<const state::Server> servers, state::WallTime now,
                                      bool has_routes = false);
 [[nodiscard]] Table table_of_routes(const state::Service& service);
+[[nodiscard]] Table table_of_queues(const state::Service& service);
 [[nodiscard]] inline bool reads_http(const state::Service& service) {
     return !service.routes.empty() && service.routes.front().action != "tls";
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include <map>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -333,7 +334,7 @@ Table table_of_servers(std::span<const Server> servers, WallTime now, bool has_r
                               number_cell(server.active_connections),
                               number_cell(server.traffic.connection_rate)};
         const bool is_outlier =
-            std::ranges::any_of(server.routes, [](const auto& each) { return !each.outlier.empty(); });
+            std::ranges::any_of(server.pools, [](const auto& each) { return !each.outlier.empty(); });
         if (has_routes) std::ranges::move(response_cells(server.responses), std::back_inserter(row));
         row.push_back({reason, is_outlier ? Style::warn : Style::dim});
         table.add(std::move(row));
@@ -341,17 +342,17 @@ Table table_of_servers(std::span<const Server> servers, WallTime now, bool has_r
     return table;
 }
 
-// A server has a row of its own under a route that has several.
+// A server has a row of its own under the first route of a pool that has several.
 Table table_of_routes(const Service& service) {
     Table table({{"ROUTE"}, {"TO"}, {"REQUESTS", true}, {"5XX", true}, {"TIME", true}, {"REASON"}}, {"REQUESTS"});
-    std::map<std::string_view, std::vector<std::pair<const Server*, const ServerInRoute*>>> by_route;
+    std::map<std::string_view, std::vector<std::pair<const Server*, const ServerInPool*>>> by_pool;
     for (const auto& server : service.servers)
-        for (const auto& each : server.routes)
-            by_route[each.route].emplace_back(&server, &each);
+        for (const auto& each : server.pools)
+            by_pool[each.pool].emplace_back(&server, &each);
     for (const auto& route : service.routes) {
         const auto [requests, errors, time] = response_cells(route.responses);
         table.add({{route.name, Style::bold}, {target_text(route)}, requests, errors, time, {}});
-        for (const auto& [server, each] : by_route[route.name]) {
+        for (const auto& [server, each] : std::exchange(by_pool[route.pool], {})) {
             const auto cells = response_cells(each->responses);
             const auto note =
                 !each->down.empty() ? "down: " + each->down : (each->is_ejected ? "ejected: " : "") + each->outlier;
@@ -359,6 +360,17 @@ Table table_of_routes(const Service& service) {
                 table.add({{}, {server->title()}, cells[0], cells[1], cells[2], {note, Style::warn}});
         }
     }
+    return table;
+}
+
+Table table_of_queues(const Service& service) {
+    Table table({{"QUEUE"}, {"WAITING", true}, {"TOTAL", true}, {"REJECTED", true}, {"ABANDONED", true}}, {"TOTAL"});
+    for (const auto& queue : service.queues)
+        table.add({{queue.pool.empty() ? service.name : queue.pool, Style::bold},
+                   number_cell(queue.waiting),
+                   number_cell(queue.queued),
+                   number_cell(queue.rejected),
+                   number_cell(queue.abandoned)});
     return table;
 }
 
@@ -389,7 +401,8 @@ std::string render_service(const Service& service, const View& view) {
     if (service.maglev) wrap(head, {fmt::format("Maglev table: checksum {}", *service.maglev)}, view.width);
     return to_text(head, view.color) + '\n' +
            table_of_servers(service.servers, view.now, reads_http(service)).render(view.color, view.width) +
-           (reads_http(service) ? '\n' + table_of_routes(service).render(view.color, view.width) : "");
+           (reads_http(service) ? '\n' + table_of_routes(service).render(view.color, view.width) : "") +
+           (service.queues.empty() ? "" : '\n' + table_of_queues(service).render(view.color, view.width));
 }
 
 std::string render_status(const Snapshot& snapshot, const View& view) {

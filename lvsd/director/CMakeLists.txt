@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 lvs_apart(items.cpp)  # the other files must not see the templates of lvsd/cluster/schema.hpp
-lvs_library(lvs_director certificates.cpp commands.cpp derive.cpp director.cpp full_nat.cpp handoff.cpp host_names.cpp items.cpp
+lvs_library(lvs_director certificates.cpp commands.cpp derive.cpp director.cpp former_addresses.cpp full_nat.cpp handoff.cpp host_names.cpp items.cpp
     named_checks.cpp phases.cpp proxy/outliers.cpp proxy/proxied_services.cpp reload.cpp replies.cpp self_check.cpp
     address_conflicts.cpp choices.cpp closing.cpp cluster.cpp cluster_commands.cpp rollouts.cpp server_orders.cpp
     cluster_agent.cpp cluster_requests.cpp handoff_writer.cpp

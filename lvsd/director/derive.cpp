@@ -165,6 +165,21 @@ void Director::derive_closing(Time now, const Observed& observed) {
     is_due_ |= out_.patch && closing_.deadline();  // the patch may leave the kernel as it is
 }
 
+void Director::derive_proxy(bool has_new_weights) {
+    const auto sources = sources_.reloads + sources_.servers + sources_.certificates;
+    const bool is_new = proxied_sources_ != sources || has_new_ejections_;
+    proxied_sources_ = sources;
+    has_new_ejections_ = false;
+    // The first value counts even if it is empty: the former lvsd may have left listening sockets.
+    const bool has_proxy = has_routes_ || !desired_.proxy.value.empty() || desired_.proxy.generation == 0;
+    if (!has_proxy || (!is_new && !has_new_weights)) return;
+    const auto changed = engine_.take_changed_pools();
+    if (auto pools = is_new ? std::nullopt : update_pools(desired_.proxy.value, changed, outliers_))
+        out_.pools = *std::move(pools);
+    else
+        desired_.proxy.replace(tls_.complete(proxied_services(engine_, tls_.files(), outliers_), engine_.config()));
+}
+
 // The servers for IPVS and for lvsd-proxy. After a new configuration they wait for one step. By then the checker has
 // reported the health that it knows already, and the sync daemons that would refuse a server have been told to stop.
 void Director::derive_table(Time now, const Observed& observed) {
@@ -173,13 +188,7 @@ void Director::derive_table(Time now, const Observed& observed) {
         return;
     }
     const bool has_changed = std::exchange(patched_, engine_.generation()) != engine_.generation();
-    const bool has_ejections = std::exchange(has_new_ejections_, false);
-    const bool has_files = std::exchange(proxied_files_, sources_.reloads + sources_.certificates) !=
-                           sources_.reloads + sources_.certificates;
-    // The first value counts even if it is empty: the former lvsd may have left listening sockets.
-    const bool has_proxy = has_routes_ || !desired_.proxy.value.empty() || desired_.proxy.generation == 0;
-    if ((has_changed || has_files || has_ejections) && has_proxy)
-        desired_.proxy.replace(tls_.complete(proxied_services(engine_, tls_.files(), outliers_), engine_.config()));
+    derive_proxy(has_changed);
     const auto& table = engine_.desired();
     auto keys = engine_.take_dirty();
     keys.merge(closing_.released());

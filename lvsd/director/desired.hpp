@@ -105,7 +105,7 @@ struct Desired {
     bool needs_module = false;  // for late binding, although the table is empty
 
     Versioned<std::vector<engine::CheckWanted>> checks, trials;
-    Versioned<std::vector<proxy::Service>> proxy;
+    Versioned<std::vector<proxy::Service>> proxy;  // Outbox::pools has its changes within a generation
     Versioned<std::vector<std::string>> ticket_secrets;
     Versioned<DesiredRouters> routers;                                // from `serving` on
     Versioned<std::map<std::string, model::TrackerResult>> trackers;  // for services and the self-check
@@ -191,6 +191,7 @@ using Effect = std::variant<Emit, EmitChanges, LogWarning, Reply, ReadConfig, Lo
 
 struct Outbox {
     std::optional<engine::Patch> patch;  // absent: IPVS is not concerned
+    proxy::PoolChanges pools;            // empty if Desired::proxy has a new generation
     std::vector<Effect> effects;         // in order
     bool has_changed = false;            // the status may be different now
 };

@@ -51,6 +51,7 @@ Outbox Director::step(Time now, const Observed& observed) {
     if (desired_.is_running()) {
         if (engine_.deadline().value_or(Time::max()) <= now) engine_.advance(now, changes_);
         update_cluster(now, observed);
+        has_new_addresses_ |= former_addresses_.has_needless(now, engine_);
         if (has_new_addresses_ && !is_probing()) configure_engine(now, written());
         run_commands(now, observed);
         advance_reloads(now, observed);

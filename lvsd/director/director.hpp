@@ -20,7 +20,7 @@
 // handoff_writer.cpp, cluster_agent.cpp and cluster_requests.cpp are parts with their own state and deadline (part.hpp).
 // cluster.cpp, cluster_commands.cpp, rollouts.cpp, server_orders.cpp and items.cpp connect it with lvsd/cluster.
 // choices.cpp agrees with the other directors on `select = "one"`, and closing.cpp ends the sessions of removed servers.
-// handoff.cpp has the durable state. host_names.cpp, certificates.cpp, self_check.cpp,
+// handoff.cpp has the durable state. host_names.cpp, former_addresses.cpp, certificates.cpp, self_check.cpp,
 // address_conflicts.cpp, full_nat.cpp, named_checks.cpp and replies.cpp each have one smaller part. proxy/ derives the routes
 // of lvsd-proxy and judges their servers. status/ makes the events and the snapshot. tls/ has the certificates and ticket keys
 // that the directors share.
@@ -37,6 +37,7 @@
 #include "lvsd/cluster/rollout.hpp"
 #include "lvsd/director/closing.hpp"
 #include "lvsd/director/cluster_requests.hpp"
+#include "lvsd/director/former_addresses.hpp"
 #include "lvsd/director/handoff_writer.hpp"
 #include "lvsd/director/host_names.hpp"
 #include "lvsd/director/input.hpp"
@@ -178,7 +179,7 @@ private:
     void apply(Time now, Reload& reload);
     void commit(Time now, Reload& reload);
     void take_trials(Time now, const Reload& reload);
-    void configure_engine(Time now, model::Config config);
+    void configure_engine(Time now, model::Config config, bool is_reload = false);
     void refuse_reload(Time now, const Reload& reload, const std::vector<config::Diagnostic>& why, dbus::Answer answer);
     void reply(const Reload& reload, dbus::Answer answer);
     [[nodiscard]] const model::Config& config_of(const Reload& reload) const;
@@ -236,6 +237,7 @@ private:
     void derive(Time now, const Observed& observed);
     void derive_from_config();
     void derive_choices(Time now, const Observed& observed);
+    void derive_proxy(bool has_new_weights);
     void derive_table(Time now, const Observed& observed);
     void derive_closing(Time now, const Observed& observed);
     void derive_trackers(Time now, const Observed& observed);
@@ -271,6 +273,7 @@ private:
     Tls tls_{std::exchange(start_.tls_seed, {})};
     std::optional<model::Config> written_;  // only if the engine's copy differs: host names, full NAT, added servers
     HostNames names_;
+    FormerAddresses former_addresses_;
     Outliers outliers_;
     bool has_new_ejections_ = false;
     FullNat full_nat_;
@@ -312,8 +315,8 @@ private:
         friend bool operator==(const Sources&, const Sources&) = default;
     };
     Sources sources_, derived_;
-    std::uint64_t patched_ = 0;        // the engine's generation at the last patch
-    std::uint64_t proxied_files_ = 0;  // the sources of the certificates in Desired::proxy
+    std::uint64_t patched_ = 0;          // the engine's generation at the last patch
+    std::uint64_t proxied_sources_ = 0;  // the sources of the certificates in Desired::proxy
     bool needs_ipvs_ = false, has_routes_ = false;
     std::string certificate_error_;
 };

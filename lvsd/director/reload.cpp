@@ -342,7 +342,7 @@ void Director::commit(Time now, Reload& reload) {
     if (!candidate.is_same) {
         cluster_.set_addresses(config);
         written_ = depends_on_facts(config) || !added_.empty() ? candidate.loaded.config : std::nullopt;
-        configure_engine(now, std::move(*candidate.loaded.config));
+        configure_engine(now, std::move(*candidate.loaded.config), true);
     } else if (has_other_addresses || has_new_addresses_) {
         configure_engine(now, written());
     }
@@ -366,10 +366,14 @@ void Director::take_trials(Time now, const Reload& reload) {
             engine_.on_verdict(now, id, {true, trial->reason, trial->weight_percent}, changes_);
 }
 
-void Director::configure_engine(Time now, model::Config config) {
+void Director::configure_engine(Time now, model::Config config, bool is_reload) {
     additions_ = add_servers(config, added_);
     name_conflicts_.clear();
     config = with_addresses(std::move(config), names_.known(), &name_conflicts_);
+    if (is_reload)  // it does what its plan has said
+        former_addresses_ = {};
+    else
+        former_addresses_.add_to(config, now, engine_);
     auto before = std::exchange(full_nat_, resolve_full_nat(config, host_.full_nat, host_.late.own_addresses));
     if (!engine_.overrides().empty())
         orders_.before_configure(sources_.reloads == 0 ? handoff_->services : engine_.known_services());

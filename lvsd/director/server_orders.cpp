@@ -8,6 +8,7 @@
 #include "lvsd/director/replies.hpp"
 #include "lvsd/director/status/event_of.hpp"
 #include "lvsd/engine/convert.hpp"
+#include "lvsd/model/pools.hpp"
 
 namespace lvs::director {
 namespace {
@@ -108,9 +109,10 @@ Additions add_servers(model::Config& config, std::vector<cluster::Item<AddedServ
         const auto* found = service_of(config, target);
         const bool is_known =
             found != nullptr && std::ranges::count(found->servers, target.server, &model::RealServer::address) != 0;
-        const auto has_it = [&item](const model::HttpRoute& each) {
+        const auto has_it = [&item, found](const model::HttpRoute& each) {
             return name_of(each) == item.value.route &&
-                   std::ranges::count(each.servers, item.value.target.server, &model::RouteServer::endpoint) != 0;
+                   std::ranges::count(route_servers(*found, each), item.value.target.server,
+                                      &model::PoolServer::endpoint) != 0;
         };
         if (is_known && (route.empty() || std::ranges::any_of(found->routes, has_it))) continue;
         auto* service =

@@ -77,9 +77,8 @@ bool has_sessions(const Service& service, std::size_t index) {
     const auto& server = service.servers[index];
     if (!is_draining(service.status.servers[index], server)) return false;
     if (server.sessions.have_ended || server.health == Health::down) return false;
-    return std::ranges::any_of(routes_of(service, index), [&service](std::size_t route) {
-        return !service.status.config->routes[route].action.sticky_cookie.empty();
-    });
+    return std::ranges::any_of(pools_of(service, index),
+                               [&service](std::size_t pool) { return service.status.sticky_pools.contains(pool); });
 }
 
 bool drain_is_over(Time now, const Service& service, std::size_t index) {

@@ -39,9 +39,9 @@
 // binding, the entry stays for the existing connections. A service with `forward = "proxy"` has no entry either. Its
 // servers drain and lose their connections as they would in the table: see ServerStatus::may_have_connections.
 //
-// Each route has its own quorum and tiers, and can have its own checks. A server is up if it passes the checks of one of
-// its routes, and serves if one of its routes needs it. The quorum of the service
-// still counts all servers, so one failed route moves no address. A draining server of a route with `sticky_cookie`
+// Each pool has its own quorum and tiers, and can have its own checks. A server is up if it passes the checks of one of
+// its pools, and serves if one of its pools needs it. The quorum of the service
+// still counts all servers, so one failed pool moves no address. A draining server of a route with `sticky_cookie`
 // has sessions until the deadline of the drain; without a deadline, until it has had no request for `drain_timeout`.
 //
 // A check with `via = "service"` has a via entry in desired(): an IPVS service for a firewall mark, with only the
@@ -67,7 +67,7 @@
 // that it no longer has), preview.cpp, plan.cpp and notice.cpp (the changes that a reload would make), via.cpp (via
 // entries), server_selector.cpp (chooses the servers of one service), drain_and_slow_start.cpp (drains, slow start,
 // timers), overrides.cpp (overrides by the operator), ejection.cpp (failed connections), convert.cpp (IPVS keys and
-// settings), choice.cpp (`select = "one"`), routes.cpp (quorum and tiers of routes).
+// settings), choice.cpp (`select = "one"`), pools.cpp (quorum and tiers of pools).
 //
 // Owner: the director.
 #pragma once
@@ -237,7 +237,7 @@ struct DrainStatus {
     std::optional<Time> deadline;
     std::optional<std::uint32_t> connections;  // remaining connections, as last counted
 };
-struct RouteFault {
+struct PoolFault {
     Health health = Health::down;  // or unknown
     std::string reason;
 };
@@ -255,8 +255,8 @@ struct ServerStatus {
     bool follows_port = false;          // uses the port that the client connected to
     bool may_have_connections = false;  // only with `forward = "proxy"`: IPVS would have it in the table
     std::vector<CheckId> checks;
-    std::map<std::size_t, RouteFault> failed_routes;  // it is up, but the checks of these routes do not pass
-    std::optional<std::uint16_t> asked_percent;       // the percentage of its weight that its checks request
+    std::map<std::size_t, PoolFault> failed_pools;  // it is up, but the checks of these pools do not pass
+    std::optional<std::uint16_t> asked_percent;     // the percentage of its weight that its checks request
     Role role = Role::unknown;
     bool is_displaced = false;  // its service selects one server, and this is another: it must have no connections
     bool has_sessions = false;  // it drains, and still gets the requests that have its sticky cookie
@@ -269,10 +269,10 @@ enum class Late : std::uint8_t { no, open, closed };  // closed: lvsd-proxy gets
 // The kernel's support for late binding. none: no support. keeps: it only keeps bound connections. when_asked: it binds
 // for services with `late_binding = "on"`. all: it binds for every service that allows it.
 enum class LateBindingSupport : std::uint8_t { none, existing_only, when_asked, all };
-struct RouteStatus {
+struct PoolStatus {
     bool has_quorum = false;
     std::uint8_t last_tier = 0;  // it needs the tiers up to this one
-    friend bool operator==(const RouteStatus&, const RouteStatus&) = default;
+    friend bool operator==(const PoolStatus&, const PoolStatus&) = default;
 };
 struct ServiceStatus {
     const model::VirtualService* config = nullptr;  // valid until the next configure()
@@ -289,14 +289,21 @@ struct ServiceStatus {
     std::uint32_t servers_up = 0;       // with the standbys
     std::optional<Choice> choice;       // it stays while no server can serve
     std::vector<ServerStatus> servers;  // in file order, then the sorry server, then removed servers that drain
-    std::vector<RouteStatus> routes;    // parallel to config->routes
-    bool has_sorry_routes = false;      // the sorry server takes the routes without a quorum
+    std::vector<PoolStatus> pools;      // parallel to config->pools
+    std::vector<std::vector<std::size_t>> pool_servers;  // for each pool, the positions in `servers`
+    std::set<std::size_t> sticky_pools;                  // a route with `sticky_cookie` uses them
+    bool has_sorry_pools = false;                        // the sorry server takes the pools without a quorum
     [[nodiscard]] bool uses_ipvs() const { return !config->is_proxied() || late != Late::no; }
-    // Whether a route uses this one of its servers, if the server has a weight.
-    [[nodiscard]] bool uses(std::size_t route, const ServerStatus& server) const {
-        return panics || (server.tier <= routes[route].last_tier && (routes[route].has_quorum || !has_sorry_routes) &&
-                          !server.failed_routes.contains(route));
+    // Whether a pool uses this one of its servers, if the server has a weight.
+    [[nodiscard]] bool uses(std::size_t pool, const ServerStatus& server) const {
+        return panics || (server.tier <= pools[pool].last_tier && (pools[pool].has_quorum || !has_sorry_pools) &&
+                          !server.failed_pools.contains(pool));
     }
+};
+
+struct ChangedPools {
+    const ServiceStatus* service = nullptr;
+    std::set<std::size_t> pools;  // positions; a service without routes is pool 0
 };
 
 // Whether connections may drain on an address that the service has lost. With `select = "one"` they would not follow the
@@ -401,6 +408,8 @@ public:
     [[nodiscard]] const ipvs::Table& desired() const;
     // The keys of desired() that changed since the last call.
     [[nodiscard]] std::set<ipvs::ServiceKey> take_dirty();
+    // Each proxied service of service_list(), with the pools whose servers may have changed since the last call.
+    [[nodiscard]] std::vector<ChangedPools> take_changed_pools();
     // The services with draining servers. The caller should read them from the kernel soon and call on_kernel().
     [[nodiscard]] std::set<ipvs::ServiceKey> draining() const;
     [[nodiscard]] bool has_drains() const;

@@ -57,7 +57,7 @@ struct Sessions {                // the sticky sessions of a draining server
     bool have_ended = false;
 };
 
-struct RouteChecks {
+struct PoolChecks {
     std::vector<CheckId> ids;
     Health health = Health::unknown;
 };
@@ -78,7 +78,7 @@ struct Server {
     std::optional<Time> ramp_since;
     std::uint32_t proxied = 0;  // draining, with late binding: its requests in lvsd-proxy
     Sessions sessions;
-    std::map<std::size_t, RouteChecks> route_checks;  // by route; empty unless its routes check it differently
+    std::map<std::size_t, PoolChecks> pool_checks;  // by pool; empty unless its pools check it differently
     Failures failures;
 };
 
@@ -88,7 +88,7 @@ struct Sums {
     std::size_t ready = 0;
     std::size_t up = 0;  // passed their checks
     std::size_t other_role = 0;
-    std::size_t partly_down = 0;  // ready, but down in some of their routes
+    std::size_t partly_down = 0;  // ready, but down in some of their pools
     std::size_t serving = 0;
     std::size_t ejected = 0;  // ready servers that are ejected
     std::array<std::int64_t, kTiers> ready_weight{};
@@ -98,16 +98,16 @@ struct Mode {
     bool quorum = false;
     bool panic = false;
     bool sorry = false;
-    bool sorry_routes = false;  // ServiceStatus::has_sorry_routes
+    bool sorry_pools = false;  // ServiceStatus::has_sorry_pools
     std::size_t last_tier = 0;
     bool avoids_ejected = false;  // a server that is not ejected can serve
     friend bool operator==(const Mode&, const Mode&) = default;
 };
 
-struct RouteIndex {
-    std::vector<std::vector<std::size_t>> servers_of;  // by route: positions in Service::servers
-    std::vector<std::vector<std::size_t>> routes_of;   // by configured server; empty in a service without routes
-    std::size_t without_quorum = 0;                    // the number of such routes
+struct PoolIndex {
+    std::vector<std::vector<std::size_t>> pools_of;  // by configured server; empty in a service without routes
+    std::size_t without_quorum = 0;                  // the number of such pools
+    std::set<std::size_t> changed;                   // see Engine::take_changed_pools()
 };
 
 struct Service {
@@ -118,7 +118,7 @@ struct Service {
     std::size_t configured = 0;  // servers[0, configured) are the configured ones, without the sorry server
     Sums sums;
     Mode mode;
-    RouteIndex routes;
+    PoolIndex pools;
     bool is_evaluated = false;
     bool has_started = false;          // the health of all its servers has once been known
     std::optional<Endpoint> followed;  // see Engine::follow()
@@ -214,12 +214,13 @@ void end_drain(ServerStatus& status, Server& server);
 [[nodiscard]] std::optional<Choice> next_choice(const Service& service);
 [[nodiscard]] bool is_choice(const Service& service, std::size_t index);
 
-// routes.cpp
-void index_routes(Service& service, const Service* before);
-void index_route_checks(Service& service, const Service* before);  // after the checks have got their ids
-[[nodiscard]] std::span<const std::size_t> routes_of(const Service& service, std::size_t index);
-// Updates the routes of this server, or all. Returns the servers of the routes that have changed.
-std::set<std::size_t> update_routes(Service& service, std::optional<std::size_t> only);
+// pools.cpp
+void index_pools(Service& service, const Service* before);
+void index_pool_checks(Service& service, const Service* before);  // after the checks have got their ids
+[[nodiscard]] std::span<const std::size_t> pools_of(const Service& service, std::size_t index);
+// Updates the pools of this server, or all. Returns the servers of the pools that have changed.
+std::set<std::size_t> update_pools(Service& service, std::optional<std::size_t> only);
+void mark_pools(Service& service, std::size_t index);  // the pools of this server have changed
 
 // leaving.cpp
 // Whether a removed server stays in the table until it has drained.

@@ -7,6 +7,7 @@
 #include <array>
 
 #include "lvsd/engine/plan.hpp"
+#include "lvsd/model/pools.hpp"
 #include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::engine {
@@ -396,13 +397,15 @@ private:
         const auto routes = routes_by_name(next);
         for (const auto& route : former.routes) {
             const auto same = routes.find(name_of(route));
+            const auto& servers = route_servers(former, route);
             const auto has_moved = [&](const Endpoint& server) {
-                return std::ranges::count(same->second->servers, server, &model::RouteServer::endpoint) == 0 &&
+                return std::ranges::count(route_servers(next, *same->second), server, &model::PoolServer::endpoint) ==
+                           0 &&
                        std::ranges::count(next.servers, server, &model::RealServer::address) != 0;
             };
             if (same == routes.end())
                 notice_.will("{} is no longer served as before", route_name(route));
-            else if (same->second->servers != route.servers && std::ranges::any_of(route.servers, has_moved))
+            else if (route_servers(next, *same->second) != servers && std::ranges::any_of(servers, has_moved))
                 notice_.will("requests for {} reach other servers", route_name(route));
         }
     }
@@ -489,16 +492,16 @@ private:
             if (!takes_servers(route)) continue;
             needs_servers = true;
             const auto was = routes.find(name_of(route));
-            const auto worked = [&had](const model::HttpRoute& each) {
-                return each.servers.empty() || std::ranges::any_of(each.servers, [&had](const Endpoint& server) {
-                           return had.contains(server);
-                       });
+            const auto worked = [&](const model::HttpRoute& each) {
+                const auto& servers = route_servers(*former.config, each);
+                return servers.empty() ||
+                       std::ranges::any_of(servers, [&had](const Endpoint& server) { return had.contains(server); });
             };
             const auto loses = [&](const auto& each) {
                 return worked(each) && takes_requests(next_routes, route, each);
             };
             if (was == routes.end() || worked(*was->second))
-                judge(route.servers, fmt::format("{} of {}", route_name(route), next.config->name),
+                judge(route_servers(*next.config, route), fmt::format("{} of {}", route_name(route), next.config->name),
                       [&] { return was != routes.end() || std::ranges::any_of(former.config->routes, loses); });
         }
         if (needs_servers && plan_.unserved.size() == before) judge(hopes, next.config->name, [] { return true; });

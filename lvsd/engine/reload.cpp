@@ -136,7 +136,7 @@ std::unique_ptr<Service> Engine::Impl::build(Time now, const model::VirtualServi
     for (const auto& server : of.servers)
         add_server(now, *service, server, false);
     if (of.sorry_server) add_server(now, *service, *of.sorry_server, true);
-    index_routes(*service, before);
+    index_pools(*service, before);
     if (before != nullptr) take_over(now, *service, *before);
     drain_remains(now, *service, before);
     inherit_choice(*service, before);
@@ -269,7 +269,7 @@ void Engine::Impl::purge_checks(const Keys& live) {
 void Engine::Impl::replace(Time now, std::unique_ptr<Service> service, const Service* before, Changes& out) {
     service->serial = next_serial++;
     intern_checks(*service);
-    index_route_checks(*service, before);
+    index_pool_checks(*service, before);
     ServerSelector(slots, desired, &dirty).update_all(now, *service, out);
     settle(now, *service);
     services.push_back(std::move(service));

@@ -39,7 +39,7 @@ void count(Service& service, std::size_t index, bool in) {
     add(sums.ready, ready);
     add(sums.up, ready && server.health == Health::up);
     add(sums.other_role, status.role == Role::other);
-    add(sums.partly_down, ready && std::ranges::any_of(status.failed_routes, [](const auto& each) {
+    add(sums.partly_down, ready && std::ranges::any_of(status.failed_pools, [](const auto& each) {
                               return each.second.health == Health::down;
                           }));
     add(sums.ejected, ready && is_ejected(service, index));
@@ -66,8 +66,8 @@ std::int64_t quorum_of(const model::VirtualService& config) {
 
 // False if every route responds by itself.
 bool needs_servers(const Service& service) {
-    const auto& routes = service.status.config->routes;
-    return routes.empty() || service.status.is_leaving || std::ranges::any_of(routes, model::takes_servers);
+    const auto& config = *service.status.config;
+    return !config.has_routes() || service.status.is_leaving || !config.pools.empty();
 }
 
 bool has_quorum(const Service& service) {
@@ -75,21 +75,20 @@ bool has_quorum(const Service& service) {
     return weight_of(service.sums) >= weight_for_quorum(*service.status.config, service.mode.quorum);
 }
 
-// Whether the service, or one of the server's routes, needs the tier of this server.
+// Whether the service, or one of the server's pools, needs the tier of this server.
 bool is_tier_needed(const Service& service, const Mode& mode, std::size_t index) {
     const auto tier = service.status.servers[index].tier;
-    const auto routes = routes_of(service, index);
-    if (routes.empty()) return tier <= mode.last_tier;
-    return std::ranges::any_of(routes,
-                               [&](std::size_t route) { return service.status.routes[route].last_tier >= tier; });
+    const auto pools = pools_of(service, index);
+    if (pools.empty()) return tier <= mode.last_tier;
+    return std::ranges::any_of(pools, [&](std::size_t pool) { return service.status.pools[pool].last_tier >= tier; });
 }
 
 // Whether the sorry server has taken all requests that this server would get.
-bool yields_to_sorry_routes(const Service& service, const Mode& mode, std::size_t index) {
-    const auto routes = routes_of(service, index);
-    return mode.sorry_routes && !routes.empty() && std::ranges::none_of(routes, [&](std::size_t each) {
-               const auto& route = service.status.routes[each];
-               return route.has_quorum && route.last_tier >= service.status.servers[index].tier;
+bool yields_to_sorry_pools(const Service& service, const Mode& mode, std::size_t index) {
+    const auto pools = pools_of(service, index);
+    return mode.sorry_pools && !pools.empty() && std::ranges::none_of(pools, [&](std::size_t each) {
+               const auto& pool = service.status.pools[each];
+               return pool.has_quorum && pool.last_tier >= service.status.servers[index].tier;
            });
 }
 
@@ -98,11 +97,11 @@ bool is_chosen(const Service& service, const Mode& mode, std::size_t index) {
     const auto& status = service.status.servers[index];
     const auto eligibility = service.servers[index].eligibility;
     if (eligibility == Eligibility::out) return false;
-    if (status.is_sorry) return (mode.sorry || mode.sorry_routes) && eligibility != Eligibility::down;
+    if (status.is_sorry) return (mode.sorry || mode.sorry_pools) && eligibility != Eligibility::down;
     if (selects_one(service)) return eligibility == Eligibility::ready && !mode.sorry && is_choice(service, index);
     if (mode.panic) return status.role != Role::other;
     return eligibility == Eligibility::ready && !mode.sorry && is_tier_needed(service, mode, index) &&
-           !yields_to_sorry_routes(service, mode, index);
+           !yields_to_sorry_pools(service, mode, index);
 }
 
 bool has_others(const Service& service, const Mode& mode) {
@@ -122,7 +121,7 @@ Mode mode_of(const Service& service) {
     const auto wanted = sums.total - sums.other_role;
     out.panic = sums.unknown == 0 && wanted != 0 && sums.ready * 100 < config.panic_threshold * wanted;
     out.sorry = !out.quorum && !out.panic && is_sorry_ready(service);
-    out.sorry_routes = service.routes.without_quorum != 0 && !out.panic && is_sorry_ready(service);
+    out.sorry_pools = service.pools.without_quorum != 0 && !out.panic && is_sorry_ready(service);
     out.last_tier = last_tier_of(config, sums.ready_weight);
     out.avoids_ejected = sums.ejected != 0 && !out.panic && has_others(service, out);
     return out;
@@ -189,7 +188,7 @@ Shown shown_sorry(const Service& service, const Server& server) {
     if (server.eligibility == Eligibility::down) return {ServerState::down, server.reason};
     if (service.mode.sorry)
         return {ServerState::sorry, service.sums.ready == 0 ? "no other server is up" : "no quorum"};
-    if (service.mode.sorry_routes) return {ServerState::sorry, "a route has no quorum"};
+    if (service.mode.sorry_pools) return {ServerState::sorry, "a pool has no quorum"};
     return {ServerState::standby, "not needed"};
 }
 
@@ -214,7 +213,7 @@ Shown shown_plain(const Service& service, std::size_t index) {
     if (!server.serves && selects_one(service))
         return {ServerState::standby, server.reason + "; " + choice_text(service)};
     if (!server.serves && is_tier_needed(service, service.mode, index))
-        return {ServerState::up, server.reason + "; its route has no quorum"};
+        return {ServerState::up, server.reason + "; its pool has no quorum"};
     if (!server.serves)
         return {ServerState::standby, fmt::format("{}; tier {} is not needed", server.reason, status.tier)};
     return {ServerState::up, server.reason};
@@ -222,10 +221,9 @@ Shown shown_plain(const Service& service, std::size_t index) {
 
 Shown shown(const Service& service, std::size_t index) {
     auto out = shown_plain(service, index);
-    for (const auto& [route, fault] : service.status.servers[index].failed_routes)
+    for (const auto& [pool, fault] : service.status.servers[index].failed_pools)
         if (out.state == ServerState::up && !service.status.servers[index].is_leaving)
-            out.reason +=
-                fmt::format("; not in route {}: {}", name_of(service.status.config->routes[route]), fault.reason);
+            out.reason += fmt::format("; not in pool {}: {}", service.status.config->pools[pool].name, fault.reason);
     if (has_sessions(service, index)) out.reason += "; sticky sessions still reach it";
     if (const auto& weight = service.status.servers[index].overrides.weight)
         out.reason += fmt::format("; weight set to {}{}{}", weight->weight.value(), weight->reason.empty() ? "" : ": ",
@@ -299,36 +297,36 @@ void ServerSelector::update_health(std::span<const CheckId> checks, ServerStatus
     server.is_back = false;
 }
 
-// A server whose routes check it differently has the health of its best route.
+// A server whose pools check it differently has the health of its best pool.
 void ServerSelector::update_health(Service& service, std::size_t index) const {
     auto& status = service.status.servers[index];
     auto& server = service.servers[index];
-    status.failed_routes.clear();
-    if (server.route_checks.empty()) return update_health(status.checks, status, server);
+    status.failed_pools.clear();
+    if (server.pool_checks.empty()) return update_health(status.checks, status, server);
     std::optional<std::pair<ServerStatus, Server>> best;
     const auto rank = [](Health health) { return health == Health::up ? 2 : health == Health::unknown ? 1 : 0; };
-    std::map<std::size_t, RouteFault> faults;
-    for (const auto& [route, checks] : server.route_checks) {
+    std::map<std::size_t, PoolFault> faults;
+    for (const auto& [pool, checks] : server.pool_checks) {
         std::pair<ServerStatus, Server> view;
         view.second.needs_any = server.needs_any;
         view.second.in_use = server.in_use;
         view.second.health = checks.health;
         view.second.reason = "no verdict yet";
         update_health(checks.ids, view.first, view.second);
-        server.route_checks[route].health = view.second.health;
-        if (view.second.health != Health::up) faults[route] = {view.second.health, view.second.reason};
+        server.pool_checks[pool].health = view.second.health;
+        if (view.second.health != Health::up) faults[pool] = {view.second.health, view.second.reason};
         if (!best || rank(view.second.health) > rank(best->second.health)) best = std::move(view);
     }
-    if (best->second.health == Health::unknown) {  // it keeps its health, and serves the routes that wait for a result
+    if (best->second.health == Health::unknown) {  // it keeps its health, and serves the pools that wait for a result
         std::erase_if(faults, [](const auto& each) { return each.second.health == Health::unknown; });
-        status.failed_routes = std::move(faults);
+        status.failed_pools = std::move(faults);
         return;
     }
     std::tie(status.asked_percent, status.role) = std::tie(best->first.asked_percent, best->first.role);
     std::tie(server.health, server.reason) = std::tie(best->second.health, best->second.reason);
     server.is_assumed = best->second.is_assumed;
     server.in_use = server.is_back = false;
-    if (server.health == Health::up) status.failed_routes = std::move(faults);
+    if (server.health == Health::up) status.failed_pools = std::move(faults);
 }
 
 void ServerSelector::update_eligibility(Service& service, std::size_t index) {
@@ -388,6 +386,7 @@ void ServerSelector::update(Time now, Service& service, std::size_t index, bool 
     status.may_have_connections = model::is_tcp_proxy(config) && service.status.is_active &&
                                   (status.effective_weight != 0 || stays(service, index));
     status.has_sessions = has_sessions(service, index);
+    mark_pools(service, index);
     show_server(now, service, index, out);
 }
 
@@ -422,7 +421,7 @@ void ServerSelector::set_ejection(Time now, Service& service, std::size_t index,
 void ServerSelector::update_service(Time now, Service& service, std::optional<std::size_t> only, Changes& out) {
     const auto before = service.mode;
     const auto former_choice = std::exchange(service.status.choice, next_choice(service));
-    auto affected = update_routes(service, only);
+    auto affected = update_pools(service, only);
     service.mode = mode_of(service);
     if (service.mode != before || service.status.choice != former_choice || service.has_leaving()) only.reset();
     const bool others = service.sums.serving != 0;
@@ -437,6 +436,7 @@ void ServerSelector::update_service(Time now, Service& service, std::optional<st
             update(now, service, i, others, out);
         write_all(service);
     }
+    if (model::is_tcp_proxy(*service.status.config)) service.pools.changed.insert(0);
     emit_changes(service, before, out);
     show_service(now, service, out);
     service.is_evaluated = true;
@@ -459,16 +459,16 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
     const auto& sums = service.sums;
     status.has_quorum = service.mode.quorum;
     status.panics = service.mode.panic;
-    status.has_sorry_routes = service.mode.sorry_routes;
+    status.has_sorry_pools = service.mode.sorry_pools;
     const auto avoided = service.mode.avoids_ejected ? sums.ejected : 0;
     status.servers_up = static_cast<std::uint32_t>(sums.up + sums.other_role - std::min(sums.up, avoided));
     status.reason = needs_servers(service) ? fmt::format("{} of {} servers up", status.servers_up, sums.total)
                                            : "its routes need no server";
-    if (sums.partly_down != 0) status.reason += fmt::format(", {} not in all their routes", sums.partly_down);
+    if (sums.partly_down != 0) status.reason += fmt::format(", {} not in all their pools", sums.partly_down);
     if (!service.mode.quorum && sums.ready != 0)
         status.reason += fmt::format(", no quorum: weight {}, needs {}", weight_of(sums), quorum_of(*status.config));
-    if (const auto routes = service.routes.without_quorum; service.mode.quorum && routes != 0)
-        status.reason += fmt::format(", no quorum in {} of {} routes", routes, status.routes.size());
+    if (const auto pools = service.pools.without_quorum; service.mode.quorum && pools != 0)
+        status.reason += fmt::format(", no quorum in {} of {} pools", pools, status.pools.size());
     if (sums.other_role != 0 && sums.ready == 0)
         status.reason += ", but none has the role";
     else if (selects_one(service) && sums.ready != 0)

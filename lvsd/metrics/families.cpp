@@ -162,6 +162,12 @@ const std::array kRouter{
 
 // ---- virtual services
 
+template <auto Count>
+void add_queues(Samples& out, const ServiceRow& row) {
+    for (const auto& queue : row.service.queues)
+        out.add(queue.*Count, label("pool", queue.pool));
+}
+
 const std::array kService{
     Family<ServiceRow>{"lvsd_service_up", kGauge, "1 if it needs no server, or one is up that is not the sorry server.",
                        [](Samples& out, const ServiceRow& row) {
@@ -169,6 +175,14 @@ const std::array kService{
                            if (row.service.is_leaving) return;
                            out.add(state == state::ServiceState::up || state == state::ServiceState::degraded ? 1 : 0);
                        }},
+    Family<ServiceRow>{"lvsd_pool_queue_length", kGauge, "Requests that wait for a server now.",
+                       add_queues<&state::Queue::waiting>},
+    Family<ServiceRow>{"lvsd_pool_queue_requests", kCounter, "Requests that had to wait for a server.",
+                       add_queues<&state::Queue::queued>},
+    Family<ServiceRow>{"lvsd_pool_queue_rejected", kCounter, "Requests that met a full queue, or waited too long.",
+                       add_queues<&state::Queue::rejected>},
+    Family<ServiceRow>{"lvsd_pool_queue_abandoned", kCounter, "Waiting requests whose client has left.",
+                       add_queues<&state::Queue::abandoned>},
     Family<ServiceRow>{"lvsd_route_requests", kCounter, "Requests or passed connections, by the class of their status.",
                        [](Samples& out, const ServiceRow& row) {
                            for (const auto& route : row.service.routes)
@@ -197,24 +211,24 @@ const std::array kServer{
                           if (row.server.forward == "fullnat") out.add(row.server.source_port_exhausted);
                       }},
     Family<ServerRow>{"lvsd_server_responses", kCounter,
-                      "Its responses in each route, by the class of their status; none: it failed to respond.",
+                      "Its responses in each pool, by the class of their status; none: it failed to respond.",
                       [](Samples& out, const ServerRow& row) {
-                          for (const auto& each : row.server.routes)
+                          for (const auto& each : row.server.pools)
                               for (const auto& [status, count] : each.by_status)
-                                  out.add(count, label("route", each.route) + "," + label("status", status));
+                                  out.add(count, label("pool", each.pool) + "," + label("status", status));
                       },
                       true},
     Family<ServerRow>{"lvsd_server_response_seconds", kHistogram,
-                      "How long the requests of each route wait for the head of its response.",
+                      "How long the requests of each pool wait for the head of its response.",
                       [](Samples& out, const ServerRow& row) {
-                          for (const auto& each : row.server.routes)
-                              out.add(each.duration, label("route", each.route));
+                          for (const auto& each : row.server.pools)
+                              out.add(each.duration, label("pool", each.pool));
                       },
                       true},
-    Family<ServerRow>{"lvsd_server_outlier", kGauge, "1 if it serves a route far worse than its neighbours do.",
+    Family<ServerRow>{"lvsd_server_outlier", kGauge, "1 if it serves a pool far worse than its neighbours do.",
                       [](Samples& out, const ServerRow& row) {
-                          for (const auto& each : row.server.routes)
-                              out.add(each.outlier.empty() ? 0 : 1, label("route", each.route));
+                          for (const auto& each : row.server.pools)
+                              out.add(each.outlier.empty() ? 0 : 1, label("pool", each.pool));
                       }},
     Family<ServerRow>{"lvsd_server_overridden", kGauge, "Overrides set by operators, as a label; always 1.",
                       [](Samples& out, const ServerRow& row) {

@@ -32,6 +32,7 @@ std::vector<RealServer> servers_of(const RealServer& written, const HostAddresse
         if (server.has_siblings) server.cookie.clear();
         if (!std::exchange(server.is_srv, false)) continue;
         server.address.port = record.port;
+        server.srv = written.host;
         server.host = record.target;
         server.weight = Weight::make(std::max<std::int64_t>(record.weight, 1)).value();
         const auto rank = std::distance(priorities.begin(), priorities.find(record.priority));
@@ -51,11 +52,11 @@ void resolve(VirtualService& service, const HostAddresses& known, std::vector<st
             if ((server.host.empty() || !fixed.contains(server.address)) &&
                 places.emplace(server.address, service.servers.size()).second)
                 service.servers.push_back(server);
-    for (auto& route : service.routes) {
+    for (auto& pool : service.pools) {
         std::set<Endpoint> taken;
-        const auto entries = std::exchange(route.servers, {});
-        const auto is_overridden = [&entries](const RealServer& server) {  // the route also has it by its address
-            return std::ranges::count(entries, RouteServer(server.address)) != 0;
+        const auto entries = std::exchange(pool.servers, {});
+        const auto is_overridden = [&entries](const RealServer& server) {  // the pool also has it by its address
+            return std::ranges::count(entries, PoolServer(server.address)) != 0;
         };
         for (const auto& written : entries)
             for (const auto& server : expanded.at({written.host, written})) {
@@ -68,14 +69,14 @@ void resolve(VirtualService& service, const HostAddresses& known, std::vector<st
                                     "{} as {} has it",
                                     to_string(server.address), service.name, whole.weight.value(), whole.tier,
                                     server.weight.value(), server.tier, written.host));
-                const auto& checks = route.servers.emplace_back(server.address, whole.host).checks =
+                const auto& checks = pool.servers.emplace_back(server.address, whole.host).checks =
                     written.checks.value_or(server.checks);
                 for (const auto& check : *checks)
                     if (std::ranges::count(whole.checks, check) == 0) whole.checks.push_back(check);
             }
     }
-    for (auto& route : service.routes)
-        for (auto& each : route.servers)
+    for (auto& pool : service.pools)
+        for (auto& each : pool.servers)
             if (each.checks == service.servers[places.at(each)].checks) each.checks.reset();
     if (auto& sorry = service.sorry_server) {
         const auto all = servers_of(*sorry, known);

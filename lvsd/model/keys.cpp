@@ -100,9 +100,10 @@ constexpr std::array kService{
         {.key = "scheduler",
          .type = ValueType::choice,
          .choices = kSchedulers,
-         .doc = "The scheduler, which chooses a server for each new connection. The names are those of ipvsadm(8). "
-                "`forward = \"proxy\"` has `rr`, `wrr`, `lc`, `wlc`, `sh` and `mh`. So has a service with `routes`; "
-                "there it is the default of the routes, and is `wrr` unless it is given.",
+         .doc =
+             "The scheduler, which chooses a server for each new connection. The names are those of ipvsadm(8). "
+             "`forward = \"proxy\"` has `rr`, `wrr`, `lc`, `wlc`, `sh`, `mh` and `fo`. So has a service with `routes`; "
+             "there it is the default of the routes, and is `wrr` unless it is given.",
          .example = R"("mh")"}),
     member<&VirtualService::scheduler_flags>(
         {.key = "scheduler_flags",

@@ -266,7 +266,8 @@ template <class S, const auto& Rows>
 [[nodiscard]] std::span<const Member> proxy_rows();          // the rows of a service for lvsd-proxy
 [[nodiscard]] std::vector<Member> service_rows_of_routes();  // the rows that a route has, too
 [[nodiscard]] const Members& server_members();
-[[nodiscard]] const Members& http_route_members();
+[[nodiscard]] const Members& http_route_members();  // the object is a RouteEntry
+[[nodiscard]] const Members& group_members();
 [[nodiscard]] const Members& check_members();
 [[nodiscard]] const Members& router_members();
 [[nodiscard]] const Members& sync_group_members();

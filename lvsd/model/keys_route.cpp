@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The keys of a route. A service has some of them, too.
+// The keys of a route and of a server group. A service has some of them, too.
 #include "lvsd/model/keys.hpp"
+#include "lvsd/model/pools.hpp"
 
 namespace lvs::model {
 namespace {
 
 constexpr std::int64_t kMaxItems = 4096;
-constexpr std::array<std::string_view, 6> kRouteSchedulers{"rr", "wrr", "lc", "wlc", "sh", "mh"};
+constexpr std::array<std::string_view, 7> kRouteSchedulers{"rr", "wrr", "lc", "wlc", "sh", "mh", "fo"};
 
 constexpr KeySpec one_or_more(KeySpec key) {
     key.min = 1;
@@ -17,23 +18,43 @@ constexpr KeySpec one_or_more(KeySpec key) {
 }
 template <auto Part>
 constexpr Member of_match(KeySpec key) {
-    return brief(member<&HttpRoute::match, Part>(key));
+    return brief(member<&RouteEntry::route, &HttpRoute::match, Part>(key));
 }
 template <auto Part>
+constexpr Member of_path(KeySpec key) {
+    return brief(member<&RouteEntry::route, &HttpRoute::path, Part>(key));
+}
+
+// A key of one action. Reading it gives the route that action; lvsd/config refuses the keys of two.
+template <auto Part>
 constexpr Member of_action(KeySpec key) {
-    return brief(member<&HttpRoute::action, Part>(key));
+    using Action = typename detail::OwnerOf<decltype(Part)>::type;
+    using Value = std::remove_cvref_t<decltype(std::declval<Action&>().*Part)>;
+    auto out = brief(member<Part>(key));
+    out.access.set = [](void* entry, const ParamValue& value) {
+        RouteAction& action = static_cast<RouteEntry*>(entry)->route.action;
+        if (!std::holds_alternative<Action>(action)) action = Action();
+        Written<Value>::set(std::get<Action>(action).*Part, value);
+    };
+    out.access.get = [](const void* entry) -> std::optional<ParamValue> {
+        const auto* action = std::get_if<Action>(&static_cast<const RouteEntry*>(entry)->route.action);
+        if (action == nullptr) return std::nullopt;
+        return Written<Value>::get(action->*Part);
+    };
+    return out;
 }
 
 constexpr std::array kMatchRows{
-    brief(member<&HttpRoute::name>({.key = "name",
-                                    .shown_to = Audience::everybody,
-                                    .min = 1,
-                                    .max = kMaxName,
-                                    .doc = "The name of the route in screens and metrics. Routes that differ only in "
-                                           "`header` or `query` get numbers.",
-                                    .example = R"("api")",
-                                    .chars = kNameChars,
-                                    .otherwise = "its host, its path and its other conditions"})),
+    brief(member<&RouteEntry::route, &HttpRoute::name>(
+        {.key = "name",
+         .shown_to = Audience::everybody,
+         .min = 1,
+         .max = kMaxName,
+         .doc = "The name of the route in screens and metrics. Routes that differ only in "
+                "`header` or `query` get numbers.",
+         .example = R"("api")",
+         .chars = kNameChars,
+         .otherwise = "its host, its path and its other conditions"})),
     of_match<&RouteMatch::hosts>(
         one_or_more({.key = "host",
                      .shown_to = Audience::everybody,
@@ -112,7 +133,7 @@ constexpr std::array kMatchRows{
                                      .max = 1'000'000,
                                      .doc = "A route with a higher priority wins, however specific the others are.",
                                      .example = "10"}),
-    of_action<&RouteAction::redirect>(
+    of_action<&Redirect::url>(
         {.key = "redirect",
          .shown_to = Audience::admins,
          .min = 1,
@@ -122,18 +143,17 @@ constexpr std::array kMatchRows{
              "the same URL with https.",
          .example = R"("https://www.example.org${path}${query}")"}),
     inherited("302; with `https` 301, or 308 for other methods than GET and HEAD",
-              of_action<&RouteAction::redirect_status>({.key = "redirect_status",
-                                                        .min = 301,
-                                                        .max = 308,
-                                                        .doc = "The status of `redirect`: 301, 302, 303, 307 or 308.",
-                                                        .example = "301"})),
-    inherited("none",
-              of_action<&RouteAction::respond>({.key = "respond",
-                                                .min = 200,
-                                                .max = 599,
-                                                .doc = "Instead of servers: lvsd-proxy responds with this status.",
-                                                .example = "404"})),
-    of_action<&RouteAction::body>(
+              of_action<&Redirect::status>({.key = "redirect_status",
+                                            .min = 301,
+                                            .max = 308,
+                                            .doc = "The status of `redirect`: 301, 302, 303, 307 or 308.",
+                                            .example = "301"})),
+    inherited("none", of_action<&Respond::status>({.key = "respond",
+                                                   .min = 200,
+                                                   .max = 599,
+                                                   .doc = "Instead of servers: lvsd-proxy responds with this status.",
+                                                   .example = "404"})),
+    of_action<&Respond::body>(
         {.key = "body",
          .min = 1,
          .max = 60000,
@@ -141,7 +161,7 @@ constexpr std::array kMatchRows{
                 "Content-Type.",
          .example = R"("User-agent: *\nDisallow: /\n")",
          .otherwise = "from status 400 on the error page, and otherwise nothing"}),
-    of_action<&RouteAction::webroot>(
+    of_action<&Webroot::directory>(
         {.key = "webroot",
          .shown_to = Audience::everybody,
          .min = 1,
@@ -152,12 +172,12 @@ constexpr std::array kMatchRows{
              "Each must be readable by everybody and have at most 4096 bytes, and no part of its path may be a "
              "symbolic link.",
          .example = R"("/var/lib/acme")"}),
-    of_action<&RouteAction::strips_prefix>(
+    of_path<&PathChange::strips_prefix>(
         {.key = "strip_prefix",
          .doc = "The servers get the path without the part that has matched: with `path = \"/api/\"`, \"/api/x\" "
                 "becomes \"/x\".",
          .example = "true"}),
-    of_action<&RouteAction::rewrite>(
+    of_path<&PathChange::rewrite>(
         {.key = "rewrite",
          .shown_to = Audience::admins,
          .min = 1,
@@ -338,7 +358,7 @@ constexpr std::array kGuardRows{
 };
 
 constexpr std::array kChoiceRows{
-    of_action<&RouteAction::sticky_cookie>(
+    of_action<&ToPool::sticky_cookie>(
         {.key = "sticky_cookie",
          .shown_to = Audience::everybody,
          .min = 1,
@@ -350,12 +370,12 @@ constexpr std::array kChoiceRows{
          .example = R"("server")",
          .chars = kNameChars}),
     brief(inherited("the setting of the service",
-                    member<&HttpRoute::scheduler>(
+                    member<&RouteEntry::pool, &Pool::scheduler>(
                         {.key = "scheduler",
                          .choices = kRouteSchedulers,
                          .doc = "`rr` and `wrr` take the servers in turn. `lc` and `wlc` take the one with the fewest "
                                 "requests under way. `sh` and `mh` are the same consistent hash of `hash_by`. `rr` and "
-                                "`lc` ignore weights.",
+                                "`lc` ignore weights. `fo` takes the one with the highest weight.",
                          .example = R"("wlc")"}))),
 };
 
@@ -376,7 +396,8 @@ constexpr std::array kServerRows{
                .type = ValueType::string,
                .min = 1,
                .max = kMaxName,
-               .doc = "The name of a server group. Its servers are added to `servers`.",
+               .doc = "The name of a server group. Routes with the same group share one pool. Its servers are "
+                      "added to `servers`.",
                .example = R"("web")",
                .chars = kNameChars}),
     plain_key({.key = "servers",
@@ -385,6 +406,47 @@ constexpr std::array kServerRows{
                .max = 16384,
                .doc = "The servers of this route. A server can be in several routes if only its checks differ.",
                .example = R"(["10.0.0.21:8080", { address = "10.0.0.22:8080", weight = 2 }])"}),
+};
+
+// lvsd/config copies the keys without a member into the routes and services that name the group.
+constexpr std::array kGroupRows{
+    plain_key({.key = "scheduler",
+               .type = ValueType::choice,
+               .choices = kRouteSchedulers,
+               .doc = "As in a route. A `scheduler` beside `group` or `groups` counts first.",
+               .example = R"("wlc")"}),
+    inherited(
+        "the setting of each service",
+        member<&ServerGroup::persistence>(
+            {.key = "persistence",
+             .min = kSecond,
+             .max = 31 * kDay,
+             .doc = "As in a service, but a client has one server for all routes and proxied services with this group.",
+             .example = R"("30m")"})),
+    inherited("the setting of each service",
+              member<&ServerGroup::queue_timeout>(
+                  {.key = "queue_timeout",
+                   .min = kSecond,
+                   .max = kDay,
+                   .doc = "How long a request waits while all servers of the group are at their `upper_threshold`.",
+                   .example = R"("2s")"})),
+    plain_key({.key = "check",
+               .type = ValueType::check,
+               .doc = "The health check of the servers. A `check` beside `group` or `groups` counts first.",
+               .example = R"({ kind = "http", path = "/health" })"}),
+    plain_key({.key = "checks",
+               .type = ValueType::checks,
+               .min = 0,
+               .max = 16,
+               .doc = "Instead of `check`: a list of checks. `[]` means no checks.",
+               .example = "[]"}),
+    plain_key({.key = "servers",
+               .type = ValueType::servers,
+               .required = true,
+               .min = 0,
+               .max = 16384,
+               .doc = "The servers of the group, as in a service.",
+               .example = R"(["10.0.0.11", "10.0.0.12"])"}),
 };
 
 std::vector<Member> joined(std::initializer_list<std::span<const Member>> parts) {
@@ -405,13 +467,19 @@ std::vector<Member> service_rows_of_routes() {
 // Directors compare routes as texts, also with an older lvsd. So the keys must keep their order.
 const Members& http_route_members() {
     static const auto rows = [] {
-        auto all = joined({kMatchRows, kSettingRows<&HttpRoute::settings>, kChoiceRows, kHeaderRows<&HttpRoute::rules>,
-                           kGuardRows<&HttpRoute::rules>, kServerRows});
-        for (auto& row : std::span(all).subspan(kMatchRows.size(), kSettingRows<&HttpRoute::settings>.size()))
+        auto all = joined({kMatchRows, kSettingRows<&RouteEntry::route, &HttpRoute::settings>, kChoiceRows,
+                           kHeaderRows<&RouteEntry::route, &HttpRoute::rules>,
+                           kGuardRows<&RouteEntry::route, &HttpRoute::rules>, kServerRows});
+        for (auto& row :
+             std::span(all).subspan(kMatchRows.size(), kSettingRows<&RouteEntry::route, &HttpRoute::settings>.size()))
             row = inherited("the setting of the service", row);
         return all;
     }();
-    return members_of<HttpRoute, rows>();
+    return members_of<RouteEntry, rows>();
+}
+
+const Members& group_members() {
+    return members_of<ServerGroup, kGroupRows>();
 }
 
 }  // namespace lvs::model

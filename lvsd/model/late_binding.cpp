@@ -44,8 +44,11 @@ std::string_view late_binding_blocker(const VirtualService& service) {
     if (const auto key = blocker_in(service, service.proxy.rules); !key.empty()) return key;
     for (const auto& route : service.routes) {
         if (const auto key = blocker_in(service, route.rules); !key.empty()) return key;
-        if (route.action.respond >= 400) return "`respond`";
-        if (route.scheduler.ends_with("lc")) return "a `scheduler` that counts connections";
+        if (fixed_status(route.action) >= 400) return "`respond`";
+    }
+    for (const auto& pool : service.pools) {
+        if (pool.group.persistence) return "`persistence`";
+        if (pool.scheduler.ends_with("lc")) return "a `scheduler` that counts connections";
     }
     return has_nat_servers(service) ? "" : "a server without NAT or of another IP version";
 }

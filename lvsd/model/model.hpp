@@ -66,6 +66,7 @@ struct RealServer {
     Endpoint address;           // with `host`: 0.0.0.0 or :: until the name was looked up, and the port
     std::string host;           // the host name, if the file has one instead of an address
     bool is_srv = false;        // `host` names SRV records, which also give the port, the weight and the tier
+    std::string srv;            // after with_addresses(): the name of the SRV records that gave it; empty: none
     bool has_siblings = false;  // after with_addresses(): the same entry of the file may give other servers, too
     std::string name;           // for screens, metrics and commands; empty: none
     std::string cookie;         // its value of `sticky_cookie`; empty: a hash of its address
@@ -87,27 +88,43 @@ struct RealServer {
     friend bool operator==(const RealServer&, const RealServer&) = default;
 };
 
-// A server as one route has it. The address and `host` are those of an entry in VirtualService::servers.
-struct RouteServer : Endpoint {
-    RouteServer(const Endpoint& at, std::string name = {}) : Endpoint(at), host(std::move(name)) {}
+// A server as one pool has it. The address and `host` are those of an entry in VirtualService::servers.
+struct PoolServer : Endpoint {
+    PoolServer(const Endpoint& at, std::string name = {}) : Endpoint(at), host(std::move(name)) {}
     std::string host;
-    // Routes may check a server differently. That entry then has all their checks, and these count for this route.
+    // Pools may check a server differently. That entry then has all their checks, and these count for this pool.
     std::optional<std::vector<Check>> checks;
     [[nodiscard]] const Endpoint& endpoint() const { return *this; }
-    friend bool operator==(const RouteServer&, const RouteServer&) = default;
-    friend bool operator==(const RouteServer& a, const Endpoint& b) { return a.endpoint() == b; }
+    friend bool operator==(const PoolServer&, const PoolServer&) = default;
+    friend bool operator==(const PoolServer& a, const Endpoint& b) { return a.endpoint() == b; }
 };
 
-// Which requests of a service go to which of its servers.
+// A [server_group]. In lvsd-proxy, all pools with its name have one count for each server, and share its persistence.
+struct ServerGroup {
+    std::string name{};                       // empty: no group
+    std::optional<Duration> persistence{};    // absent: that of each service, which no other service shares
+    std::optional<Duration> queue_timeout{};  // absent: that of each service
+    friend bool operator==(const ServerGroup&, const ServerGroup&) = default;
+};
+
+// The servers among which lvsd-proxy chooses for one or more routes of a service.
+struct Pool {
+    std::string name{};  // public, and unique in its service; merge_pools() sets it
+    ServerGroup group{};
+    std::string scheduler = "wrr";
+    std::optional<std::vector<Check>> checks{};  // default of its servers; absent: that of the service
+    std::vector<PoolServer> servers{};
+    friend bool operator==(const Pool&, const Pool&) = default;
+};
+
+// Which requests of a service get which action.
 struct HttpRoute {
     std::string name{};  // empty: see name_of()
     RouteMatch match{};
     RouteAction action{};
+    PathChange path{};
     Rules rules{};
     RouteSettings settings{};
-    std::string scheduler = "wrr";
-    std::optional<std::vector<Check>> checks{};  // default of its servers; absent: that of the service
-    std::vector<RouteServer> servers{};
     std::uint32_t number = 0;  // from 1, among unnamed routes that differ only in secrets; 0: there is no such other
     friend bool operator==(const HttpRoute&, const HttpRoute&) = default;
 };
@@ -119,7 +136,7 @@ struct HttpRoute {
 }
 
 [[nodiscard]] inline bool takes_servers(const HttpRoute& route) {
-    return route.action.takes_servers();
+    return std::holds_alternative<ToPool>(route.action);
 }
 
 struct VirtualService {
@@ -163,7 +180,9 @@ struct VirtualService {
     ProxySettings proxy;                                        // with routes
     RouteSettings route_settings;                               // default of its routes
     std::vector<HttpRoute> routes;                              // not empty: lvsd-proxy serves it, not IPVS
-    std::vector<RealServer> servers;                            // with routes: the servers of all routes, each once
+    std::vector<Pool> pools;                                    // in the order in which the routes first use them
+    ServerGroup group;                                          // without routes: its only group, if it needs_proxy()
+    std::vector<RealServer> servers;                            // with routes: the servers of all pools, each once
     std::optional<RealServer> sorry_server;                     // serves while the service has no quorum
     std::optional<RealServer> added_servers;                    // absent: see config::add_server()
     std::vector<std::string> notify;                            // argv of a program run for its events; empty: none
@@ -173,11 +192,6 @@ struct VirtualService {
     [[nodiscard]] bool ends_tls() const { return acme || !certificates.empty(); }
     friend bool operator==(const VirtualService&, const VirtualService&) = default;
 };
-
-// A route with the settings that it inherits from its service.
-[[nodiscard]] inline HttpRoute default_route(const VirtualService& service) {
-    return {.settings = service.route_settings, .scheduler = service.scheduler};
-}
 
 // In the order of the file. Empty for a service with a firewall mark.
 [[nodiscard]] inline std::vector<Endpoint> addresses_of(const VirtualService& service) {

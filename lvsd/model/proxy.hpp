@@ -10,6 +10,7 @@
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/schema.hpp"
 #include "lvsd/model/networks.hpp"
+#include "lvsd/model/route_action.hpp"
 #include "lvsd/model/words.hpp"
 
 namespace lvs::model {
@@ -72,21 +73,6 @@ struct RouteSettings {
     std::string hash_by = "client";
     ServerTls tls{};
     friend bool operator==(const RouteSettings&, const RouteSettings&) = default;
-};
-
-// The keys that only a route has, besides its match and its servers.
-struct RouteAction {
-    std::string redirect{};             // "https", or a Template; empty: none
-    std::uint16_t redirect_status = 0;  // 0: it depends on `redirect` and on the method
-    std::uint16_t respond = 0;          // a status; 0: none
-    std::string body{};
-    std::string webroot{};  // not empty: the route has files instead of servers
-    bool strips_prefix = false;
-    std::string rewrite{};        // a Template; empty: none
-    std::string sticky_cookie{};  // its name; empty: none
-
-    [[nodiscard]] bool takes_servers() const { return redirect.empty() && respond == 0 && webroot.empty(); }
-    friend bool operator==(const RouteAction&, const RouteAction&) = default;
 };
 
 struct TlsSettings {

@@ -65,6 +65,12 @@ bool has_room(const Exchange& exchange, const Connection* to) {
     return to->codec->has_room(to->is_client ? exchange.stream.client().id : exchange.server_stream);
 }
 
+// A client of plain TCP may close after its last byte, and still expect that it arrives.
+bool waits_in_vain(const Connection& client) {
+    const auto* only = only_stream(client);
+    return only != nullptr && only->queued && only->lacks_room && !only->client.is_tcp();
+}
+
 std::size_t size_of(const http::Message& message) {
     if (const auto* head = http::head_of(message)) return head->fields.bytes();
     const auto* data = std::get_if<http::Data>(&message);
@@ -89,6 +95,7 @@ ClientConnection& Balancer::accept(std::shared_ptr<ServiceState> service, const 
     on_proxy_header(client, from, local);
     client.flow.opened = 1;
     ++clients_;
+    ++client.service->clients;
     if (client.is_tcp()) ++tcp_clients_;
     return client;
 }
@@ -157,6 +164,7 @@ void Balancer::on_received(Connection& connection, std::string_view bytes) {
 
 void Balancer::on_input_end(Connection& connection, std::size_t unacknowledged) {
     connection.has_input_ended = true;
+    if (connection.is_client) on_hangup(connection);
     decode_unread(connection);
     if (!connection.is_client && connection.codec->state() == State::closed) {
         const auto& server = static_cast<ServerConnection&>(connection);
@@ -217,7 +225,10 @@ void Balancer::remove(Connection& connection) {
         client.flow.closed = 1;
         client.service->counts[kWholeService].flow.add(client.flow);
         --clients_;
+        --client.service->clients;
         if (client.is_tcp()) --tcp_clients_;
+    } else {
+        --static_cast<ServerConnection&>(connection).opener->servers;
     }
     if (connection.is_ready) std::erase(ready_, &connection);
     const auto index = connection.index;
@@ -242,6 +253,8 @@ void Balancer::wake(Connection& connection) {
 
 void Balancer::advance(Connection& connection) {
     if (connection.forced != Ending::none) return;
+    if (connection.has_hung_up && waits_in_vain(connection) && connection.output().is_empty())
+        return lose(connection, {});
     if (!connection.unread.empty() || connection.has_input_ended || connection.codec->is_multiplexed()) {
         connection.codec->flush();
         decode_unread(connection);
@@ -372,7 +385,7 @@ void Balancer::on_event(ServerConnection& server, http::Event&& event) {
 void Balancer::update(Exchange& exchange) {
     auto& stream = exchange.stream;
     if (exchange.server != nullptr && stream.server().codec == nullptr) detach(exchange);
-    if (stream.needs_server()) find_server(exchange);
+    if (stream.needs_server() && !exchange.queued && !serve(exchange)) enqueue(exchange);
     if (exchange.server != nullptr) wake(*exchange.server);
     wake(exchange.client);
     if (stream.is_over()) return finish(exchange);
@@ -403,7 +416,10 @@ void Balancer::update(Connection& connection) {
 void Balancer::finish(Exchange& exchange) {
     auto& client = exchange.client;
     if (exchange.server != nullptr) detach(exchange);
-    if (exchange.queued) std::erase(queue_, &exchange);
+    if (exchange.queued) {
+        ++queue_counts(exchange).responses[exchange.stream.access().status == 0 ? kAbandoned : kRejected];
+        dequeue(exchange);
+    }
     if (exchange.awaits_client) std::erase(client.blocked, &exchange);
     record(exchange);
     if (client.codec->is_multiplexed()) --streams_;
@@ -500,8 +516,8 @@ void Balancer::on_second(ClientConnection& client) {
     for (auto* exchange : streams_of(client)) {
         count(*exchange);
         if (exchange->server != nullptr && exchange->server->is_open)
-            if (const auto& scheduler = exchange->stream.route().scheduler)
-                scheduler->renew(*memory_, now_, exchange->stream.client_address(), exchange->slot);
+            exchange->stream.pool().scheduler().renew(*memory_, now_, exchange->stream.client_address(),
+                                                      exchange->slots.widest());
         exchange->stream.on_time(now_);
         if (exchange->stream.is_over()) update(*exchange);
     }

@@ -8,8 +8,11 @@
 //
 // Servers. Clients share the connections to servers, except for those that carry something of one client: a login, a
 // PROXY protocol header, its address, or leftovers. An idle connection closes by age only, so a burst finds its
-// connections again. An HTTP/2 server gets as many streams on one connection as it allows. A request waits in one queue
-// if its servers are at their limit, or if it needs a file from lvsd.
+// connections again. An HTTP/2 server gets as many streams on one connection as it allows.
+//
+// Overload. A request waits in the queue of its pool if the servers are at their limit, or if it needs a file from lvsd.
+// It is dropped if its client closes meanwhile. A service gets a new descriptor only while it has less than a multiple of
+// the free ones (Choudhury and Hahne, "Dynamic queue length thresholds"), so some are always left for the others.
 //
 // Flow control. A side is read only while the other side has room. Streams that wait for room get it in turn.
 //
@@ -42,7 +45,9 @@ public:
     void set_time(Time now) { now_ = now; }  // for the following calls
 
     // ---- connections; each one exists until remove()
-    [[nodiscard]] bool has_room_for_client() const { return clients_ + tcp_clients_ / 3 < max_clients_; }
+    [[nodiscard]] bool has_room_for_client(const ServiceState& service) const;
+    // The service lacks descriptors. Closes idle servers and its oldest idle clients, at most once a second.
+    void make_room(ServiceState& service);
     ClientConnection& accept(std::shared_ptr<ServiceState> service, const Endpoint& from, const Endpoint& local,
                              const Endpoint& listener, bool is_encrypted);
     static void on_proxy_header(ClientConnection& client, const Endpoint& from, const Endpoint& to);
@@ -54,6 +59,8 @@ public:
     void on_received(Connection& connection, std::string_view bytes);
     // The peer has closed its side. It had not acknowledged the last `unacknowledged` bytes by then; 0 if unknown.
     void on_input_end(Connection& connection, std::size_t unacknowledged);
+    // A client has closed its side. The driver knows that even while it does not read.
+    static void on_hangup(Connection& client) { client.has_hung_up = true; }
     // `is_reset`: the peer sent a TCP reset, as a server does that closes with unread bytes. `reason` is static text.
     void on_failed(Connection& connection, std::string_view reason, bool is_reset);
     // The server has acknowledged nothing for `silence`, although TCP has sent bytes again. It may have lost power.
@@ -80,7 +87,7 @@ public:
     void apply_deadlines();  // call it before the events of each turn, so no byte reaches a server after its deadline
     // Call it every millisecond while requests wait, because other workers do not signal that a server has room again.
     void serve_queue();
-    [[nodiscard]] bool has_queue() const { return !queue_.empty(); }
+    [[nodiscard]] bool has_queue() const { return !waiting_.empty(); }
     // Each connection closes after its next response. At `end`, the rest is cut; Mode::tcp only if no lvsd follows.
     void drain(Time end) { end_ = end; }
     void close_idle_servers();
@@ -113,13 +120,19 @@ private:
     void on_second(ClientConnection& client);
     void on_progress(Connection& connection);
 
+    // balancer_overload.cpp
+    void enqueue(Exchange& exchange);
+    static void dequeue(Exchange& exchange);
+    static Counts& queue_counts(const Exchange& exchange);
+    [[nodiscard]] bool has_descriptor(const ServiceState& service, std::size_t factor) const;
+    [[nodiscard]] bool may_connect(Exchange& exchange);
+
     // balancer_servers.cpp
-    void find_server(Exchange& exchange);
     [[nodiscard]] bool serve(Exchange& exchange);
     [[nodiscard]] const Member* pinned_server(const Exchange& exchange, Scheduler::Avoided avoided) const;
     [[nodiscard]] bool take_place(const Exchange& exchange, const Member& server);
     [[nodiscard]] ServerConnection* connection_for(Exchange& exchange, const Member& member);
-    ServerConnection& connect(const Exchange& exchange, const Member& member, ServerList* home);
+    [[nodiscard]] ServerConnection* connect(Exchange& exchange, const Member& member, ServerList* home);
     void attach(Exchange& exchange, ServerConnection& server);
     void detach(Exchange& exchange);
     void relist(ServerConnection& server);
@@ -141,7 +154,7 @@ private:
     std::deque<Connection*> ready_;
     std::unordered_map<std::uint64_t, ServerList> shared_;  // by stats_key() of the server, its protocol and its TLS
     std::map<Endpoint, std::uint32_t> stream_limits_;       // the latest one of each HTTP/2 server
-    std::vector<Exchange*> queue_;                          // the oldest first
+    std::vector<std::shared_ptr<Pool>> waiting_;            // the pools that may have a queue
     std::vector<Record> records_;
     std::uint64_t seen_cuts_ = 0;
     Time next_deadline_ = Time::max();  // the earliest one of the slots in use

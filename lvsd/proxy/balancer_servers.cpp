@@ -19,7 +19,6 @@ constexpr Duration kIdleServer = std::chrono::seconds(4);
 constexpr Duration kSilentServer = std::chrono::seconds(3);  // then a shared connection gets no more streams
 constexpr std::ptrdiff_t kLoginsPerClient = 4;  // idle connections with a login have no timeout of their own
 constexpr std::size_t kMaxTries = 3;            // servers for one request
-constexpr std::size_t kMaxQueue = 2048;
 constexpr Duration kFilesPause = std::chrono::milliseconds(100);  // rate limit for asking lvsd to read files
 
 bool speaks_http2(const Stream& stream) {
@@ -51,38 +50,6 @@ std::string tls_name(const Stream& stream, const Member& server) {
 
 // ---- the choice of a server ---------------------------------------------------------------------------------
 
-void Balancer::find_server(Exchange& exchange) {
-    if (exchange.queued || serve(exchange)) return;
-    // Requests for files are queued only while the queue is less than half full. All requests for a new HTTP/2 server wait
-    // for its settings, however many they are.
-    const auto most = exchange.stream.file().empty() ? kMaxQueue : kMaxQueue / 2;
-    if (queue_.size() >= most && !speaks_http2(exchange.stream))
-        return exchange.stream.on_no_server("the queue is full");
-    exchange.queued = now_;
-    queue_.push_back(&exchange);
-}
-
-void Balancer::serve_queue() {
-    limits_.forget_waiting();
-    needs_files_ = false;
-    const ServiceConfig::PreparedRoute* full = nullptr;  // later requests of this route need not try
-    for (auto* each : std::exchange(queue_, {})) {
-        auto& stream = each->stream;
-        renew_config(each->client);
-        if (&stream.route() == full || !serve(*each)) {
-            if (pinned_server(*each, {}) == nullptr && stream.failed().empty()) full = &stream.route();
-            needs_files_ |= !stream.route().action.webroot.empty();
-            if (now_ - *each->queued < stream.config().settings.queue_timeout) {
-                queue_.push_back(each);
-                continue;
-            }
-            stream.on_no_server("no server had room within queue_timeout");
-        }
-        each->queued.reset();
-        update(*each);
-    }
-}
-
 bool Balancer::wants_files() const {
     return needs_files_ && files_requested_ == files_time_ && now_ - files_time_ >= kFilesPause;
 }
@@ -96,31 +63,30 @@ void Balancer::on_files(std::map<std::string, std::string> files) {
 // first, so that all connections of a browser end up at one server. But the steps of a login stay together.
 const Member* Balancer::pinned_server(const Exchange& exchange, Scheduler::Avoided avoided) const {
     const auto& stream = exchange.stream;
-    const auto& scheduler = stream.route().scheduler;
-    const auto* persistent = scheduler ? scheduler->pinned(*memory_, now_, stream.client_address(), avoided) : nullptr;
+    auto& pool = stream.pool();
+    const auto* persistent = pool.scheduler().pinned(*memory_, now_, stream.client_address(), avoided);
     if (!avoided.empty()) return persistent;
-    const auto& pool = stream.route().pool;
-    const auto* sticky = stream.sticky() != 0 ? pool.find(stream.sticky()) : nullptr;
+    const auto* sticky = stream.sticky() != 0 ? pool.find_in_use(stream.sticky()) : nullptr;
     if (sticky != nullptr && !stream.logs_in()) return sticky;
     for (const auto* each : exchange.client.servers | std::views::reverse)
-        if (const auto* member = each->has_login ? pool.find(stats_key(each->address)) : nullptr) return member;
+        if (const auto* member = each->has_login ? pool.find_in_use(stats_key(each->address)) : nullptr) return member;
     return sticky != nullptr ? sticky : persistent;
 }
 
-// False: the server is at its limit, or lvsd has taken it out and the Put with its successor is on the way.
+// False: the server is at its limit, or lvsd has taken it out and the message with its successor is on the way.
 bool Balancer::take_place(const Exchange& exchange, const Member& server) {
     if (exchange.client.is_tcp()) {
-        const Time deadline = memory_->slots[server.slot].deadline;
+        const Time deadline = memory_->slots[server.slots.own].deadline;
         if (deadline <= now_) return false;
         next_deadline_ = std::min(next_deadline_, deadline);
     }
-    return limits_.take(server, exchange.queued.value_or(now_));
+    return limits_.take(server, exchange.queued ? exchange.queued->since : now_);
 }
 
 // Gives the request a server or a response. False: it must wait.
 bool Balancer::serve(Exchange& exchange) {
     auto& stream = exchange.stream;
-    const auto since = exchange.queued.value_or(now_);
+    const auto since = exchange.queued ? exchange.queued->since : now_;
     if (const auto file = stream.file(); !file.empty()) {
         if (files_time_ < since) return false;  // the file may be newer than the list
         const auto found = files_.find(file);
@@ -129,44 +95,44 @@ bool Balancer::serve(Exchange& exchange) {
     }
     auto& client = exchange.client;
     renew_config(client);
-    auto& route = stream.route();
-    const auto& scheduler = route.scheduler;
+    auto& pool = stream.pool();
+    auto& scheduler = pool.scheduler();
     const Endpoint from{stream.client_address(), client.origin.source.port};
     auto avoided = stream.failed();
-    std::vector<std::uint16_t> full;
-    while (stream.failed().size() < (route.scheduling.retries ? kMaxTries : 1)) {
+    std::vector<Slots> full;
+    while (stream.failed().size() < (pool.config().scheduling.retries ? kMaxTries : 1)) {
         const auto* pinned = pinned_server(exchange, avoided);
         const auto* chosen = pinned;
-        if (chosen == nullptr)
-            chosen = scheduler ? scheduler->choose(*memory_, from, avoided, stream.hash()) : route.pool.choose(avoided);
+        if (chosen == nullptr) chosen = scheduler.choose(*memory_, from, avoided, stream.hash());
         if (chosen == nullptr) break;
         if (!take_place(exchange, *chosen)) {
-            full.push_back(chosen->slot);
+            full.push_back(chosen->slots);
             if (pinned != nullptr) break;
             avoided.push_back(chosen->address);
-        } else if (scheduler && !scheduler->pin(*memory_, now_, from.address, *chosen, avoided) && pinned == nullptr) {
-            limits_.give_back(chosen->slot);
+        } else if (!scheduler.pin(*memory_, now_, from.address, *chosen, avoided) && pinned == nullptr) {
+            limits_.give_back(chosen->slots);
         } else if (auto* server = connection_for(exchange, *chosen)) {
-            exchange.slot = chosen->slot;
+            exchange.slots = chosen->slots;
             attach(exchange, *server);
             return true;
         } else {
-            limits_.give_back(chosen->slot);
+            limits_.give_back(chosen->slots);
             return false;
         }
     }
-    for (const auto slot : full)
-        limits_.wait(slot, since);
+    for (const auto slots : full)
+        limits_.wait(slots, since);
+    exchange.lacks_room = !full.empty();
     if (full.empty()) stream.on_no_server("no server is up");
     return full.empty();
 }
 
 // ---- the choice of a connection -----------------------------------------------------------------------------
 
-// Null: the request must wait until the first HTTP/2 connection to this server knows how many streams it can take.
+// Null: the request must wait for a descriptor, or until the first HTTP/2 connection to this server knows how many streams it can take.
 ServerConnection* Balancer::connection_for(Exchange& exchange, const Member& member) {
     const auto& stream = exchange.stream;
-    if (stream.is_tunnel()) return &connect(exchange, member, nullptr);
+    if (stream.is_tunnel()) return connect(exchange, member, nullptr);
     const bool is_http2 = speaks_http2(stream);
     const auto tls_key = stream.route().tls_key;
     const auto name = tls_key != 0 ? tls_name(stream, member) : std::string();
@@ -186,21 +152,24 @@ ServerConnection* Balancer::connection_for(Exchange& exchange, const Member& mem
     auto* found = latest_of(own, true);
     if (found == nullptr) found = latest_of(own, false);
     if (found == nullptr) found = latest_of(home, false);
-    if (found == nullptr) return &connect(exchange, member, &home);
+    if (found == nullptr) return connect(exchange, member, &home);
     if (is_http2) return found->codec->capacity() == Capacity::unknown ? nullptr : found;
     if (found->has_login || stream.logs_in() ? !stream.has_lost_idle() : stream.may_reuse(now_ - found->since))
         return found;
     // The new connection replaces an idle one. A TCP reset leaves no port in TIME_WAIT, however often that happens.
     if (!found->has_login) force(found->is_private ? *found : *home.front(), Ending::reset);
-    return &connect(exchange, member, &home);
+    return connect(exchange, member, &home);
 }
 
-ServerConnection& Balancer::connect(const Exchange& exchange, const Member& member, ServerList* home) {
+ServerConnection* Balancer::connect(Exchange& exchange, const Member& member, ServerList* home) {
+    if (!may_connect(exchange)) return nullptr;
     const auto& client = exchange.client;
     const auto& config = exchange.stream.config();
     const auto limit = stream_limits_.find(member.address);
     auto& server = add(std::make_unique<ServerConnection>(
         false, server_codec(exchange.stream, limit == stream_limits_.end() ? 0 : limit->second)));
+    server.opener = client.service;
+    ++server.opener->servers;
     server.address = member.address;
     server.key = stats_key(member.address);
     server.to = {member.address.address, member.follows_port ? client.local.port : member.address.port};
@@ -215,7 +184,7 @@ ServerConnection& Balancer::connect(const Exchange& exchange, const Member& memb
             TlsToServer{route.settings.tls, route.tls_key, tls_name(exchange.stream, member), std::move(header)});
     else
         server.output().bytes = std::move(header);
-    return server;
+    return &server;
 }
 
 void Balancer::attach(Exchange& exchange, ServerConnection& server) {
@@ -246,7 +215,7 @@ void Balancer::on_connected(ServerConnection& server) {
 
 void Balancer::detach(Exchange& exchange) {
     auto& server = *exchange.server;
-    limits_.give_back(std::exchange(exchange.slot, SharedMemory::kNoSlot));
+    limits_.give_back(std::exchange(exchange.slots, {}));
     exchange.flow.closed = 1;
     count(exchange);
     count_response(exchange, exchange.stream.blames_server() ? std::optional(0) : std::nullopt);
@@ -291,7 +260,8 @@ void Balancer::count(Exchange& exchange) {
 // `status` is 0 if the server has failed, and absent if the client has left.
 void Balancer::count_response(Exchange& exchange, std::optional<int> status) {
     if (!exchange.asked) return;
-    auto& counts = exchange.client.service->counts[stats_key(exchange.stream.route().part, exchange.server->key)];
+    auto& counts =
+        exchange.client.service->counts[stats_key(exchange.stream.pool().config().part, exchange.server->key)];
     counts.duration.observe(now_ - *std::exchange(exchange.asked, std::nullopt));
     if (status) ++counts.responses[std::min(static_cast<std::size_t>(*status / 100), counts.responses.size() - 1)];
 }
@@ -317,7 +287,7 @@ void Balancer::on_unacknowledged(ServerConnection& server, Duration silence) {
     if (server.streams.empty() || !server.silent_since) return;
     const auto may_leave = [&](const Exchange* exchange) {
         const auto& stream = exchange->stream;
-        return stream.is_repeatable() && stream.route().scheduling.retries &&
+        return stream.is_repeatable() && stream.pool().config().scheduling.retries &&
                std::min(silence, now_ - *server.silent_since) >= stream.config().settings.connect_timeout;
     };
     if (!std::ranges::all_of(server.streams | std::views::values, may_leave)) return;
@@ -341,7 +311,7 @@ void Balancer::apply_deadlines() {
         if (!client.is_tcp() || client.streams.empty()) continue;
         const auto& exchange = client.streams.begin()->second;
         if (exchange.server == nullptr) continue;
-        const Time deadline = memory_->slots[exchange.slot].deadline;
+        const Time deadline = memory_->slots[exchange.slots.own].deadline;
         if (deadline > now_)
             next_deadline_ = std::min(next_deadline_, deadline);
         else if (exchange.server->is_open)

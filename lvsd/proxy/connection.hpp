@@ -22,11 +22,20 @@ struct ServiceState {
     std::vector<Endpoint> addresses;                   // it listens on them, sorted; empty: a reload has removed it
     std::unordered_map<std::uint64_t, Counts> counts;  // by part; not yet reported
     std::uint64_t tls_policy = 0;                      // it changes with `client_ca`
+    std::size_t clients = 0, servers = 0;  // its connections; one to a server counts for the service that opened it
+    std::optional<Time> full;              // when it last lacked descriptors
 };
 
 struct ClientConnection;
 struct ServerConnection;
 using ServerList = std::vector<ServerConnection*>;  // the latest last
+
+// The place of a request in the queue of a pool.
+struct Waiting {
+    Time since;
+    Pool* pool;
+    Pool::Queue::iterator place;
+};
 
 // A Stream, and its place in the Balancer.
 struct Exchange {
@@ -37,10 +46,11 @@ struct Exchange {
     ClientConnection& client;
     ServerConnection* server = nullptr;
     http::StreamId server_stream = 0;
-    std::uint16_t slot = SharedMemory::kNoSlot;         // counts the request
-    std::optional<Time> queued;                         // when it began to wait for a server
+    Slots slots;  // they count the request
+    std::optional<Waiting> queued;
     std::optional<Time> asked;                          // since then its server owes the head of a response
     bool awaits_client = false, awaits_server = false;  // it is in `blocked` of that connection
+    bool lacks_room = false;                            // it has met a limit, so it waits for more than a moment
     Flow flow;                                          // not yet in the counts of the server
 };
 
@@ -65,6 +75,7 @@ struct Connection {
     bool is_ready = false;  // it is in the list for next_ready()
     bool is_open = false;   // a client's handshakes are done, or a server has accepted the connection
     bool has_input_ended = false;
+    bool has_hung_up = false;      // a client has closed its side, but bytes before that may be unread
     Ending forced = Ending::none;  // close or reset at once, whatever the output holds
 };
 
@@ -96,6 +107,7 @@ struct TlsToServer {
 struct ServerConnection : Connection {
     using Connection::Connection;
 
+    std::shared_ptr<ServiceState> opener;
     Endpoint address;                        // as configured
     std::uint64_t key = 0;                   // its stats_key()
     Endpoint to;                             // the driver connects to it

@@ -76,7 +76,8 @@ bool is_plain(const ServiceConfig& config, const ServiceConfig::PreparedRoute& r
     const auto is_idle = [&client](const model::Rules& rules) {
         return rules.admits(client) && rules.request == model::HeaderRules{} && rules.response == model::HeaderRules{};
     };
-    return route.action == model::RouteAction{} &&
+    const auto* to = std::get_if<model::ToPool>(&route.action);
+    return to != nullptr && *to == model::ToPool{to->pool} && route.path == model::PathChange{} &&
            route.settings == model::RouteSettings{.timeout = route.settings.timeout} &&
            is_idle(config.settings.rules) && is_idle(route.rules);
 }
@@ -123,7 +124,7 @@ std::string verdict_message(const BindRequest& bind_request, const std::optional
     return {reinterpret_cast<const char*>(&out), sizeof out};
 }
 
-std::optional<LateBinder::Verdict> LateBinder::decide(Time now, ServiceConfig& config,
+std::optional<LateBinder::Verdict> LateBinder::decide(SharedMemory& memory, Time now, ServiceConfig& config,
                                                       const BindRequest& bind_request) {
     auto& given = given_[bind_request.serial % given_.size()];
     if (given.server && given.serial == bind_request.serial && given.client == bind_request.client)
@@ -134,10 +135,7 @@ std::optional<LateBinder::Verdict> LateBinder::decide(Time now, ServiceConfig& c
     if (!first.is_whole) return std::nullopt;
     if (!first.route || !is_plain(config, config.routes[*first.route], bind_request.client.address)) return out;
     auto& route = config.routes[*first.route];
-    // model::late_obstacle() leaves only a hash of the client as a scheduler.
-    const auto* server = route.scheduler ? route.scheduler->by_hash(stats_key(Endpoint{bind_request.client.address, 0}),
-                                                                    bind_request.failed)
-                                         : route.pool.choose(bind_request.failed);
+    const auto* server = route.pool->scheduler().choose(memory, bind_request.client, bind_request.failed);
     if (server != nullptr) out.server = server->address;
     given = {bind_request.serial, bind_request.client, out.server};
     out.access.route = route.part;

@@ -39,7 +39,8 @@ public:
         bool is_repeated = false;  // the kernel asked again before it got the verdict; `access` is empty
     };
     // Returns nullopt if the decision needs more bytes.
-    [[nodiscard]] std::optional<Verdict> decide(Time now, ServiceConfig& config, const BindRequest& bind_request);
+    [[nodiscard]] std::optional<Verdict> decide(SharedMemory& memory, Time now, ServiceConfig& config,
+                                                const BindRequest& bind_request);
 
 private:
     struct Given {

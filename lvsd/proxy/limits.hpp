@@ -9,7 +9,7 @@
 
 #include <vector>
 
-#include "lvsd/proxy/pool.hpp"
+#include "lvsd/proxy/member.hpp"
 #include "lvsd/proxy/shared_memory.hpp"
 
 namespace lvs::proxy {
@@ -21,27 +21,25 @@ public:
 
     // Counts a request that arrived at `since`. False: the server is at its limit, and the request must wait.
     [[nodiscard]] bool take(const Member& server, Time since) {
-        if (server.slot == SharedMemory::kNoSlot) return true;
-        ++own_[server.slot].requests;
-        if (server.limit == 0) return true;
-        bool is_next = true;
-        for (std::size_t row = 0; row < memory_->row_count(); ++row) {
-            const Time waiting = memory_->cells[row][server.slot].waiting;
-            is_next = is_next && (waiting == Time{} || waiting >= since);
-        }
-        if (is_next && memory_->count(server.slot) <= server.limit) return true;
-        give_back(server.slot);
+        if (server.slots.own == SharedMemory::kNoSlot) return true;
+        if (!take(server.slots.own, server.limit, since)) return false;
+        if (take(server.slots.group, server.limit, since)) return true;
+        --own_[server.slots.own].requests;
         return false;
     }
-    void give_back(std::uint16_t slot) {
-        if (slot != SharedMemory::kNoSlot) --own_[slot].requests;
+    void give_back(Slots slots) {
+        if (slots.own == SharedMemory::kNoSlot) return;
+        --own_[slots.own].requests;
+        if (slots.group != SharedMemory::kNoSlot) --own_[slots.group].requests;
     }
 
     // Call wait() for the waiting requests in their order of arrival.
-    void wait(std::uint16_t slot, Time since) {
-        if (own_[slot].waiting.load() != Time{}) return;
-        own_[slot].waiting = since;
-        marked_.push_back(slot);
+    void wait(Slots slots, Time since) {
+        for (const auto slot : {slots.own, slots.group}) {
+            if (slot == SharedMemory::kNoSlot || own_[slot].waiting.load() != Time{}) continue;
+            own_[slot].waiting = since;
+            marked_.push_back(slot);
+        }
     }
     void forget_waiting() {
         for (const auto slot : marked_)
@@ -50,6 +48,20 @@ public:
     }
 
 private:
+    [[nodiscard]] bool take(std::uint16_t slot, std::uint32_t limit, Time since) {
+        if (slot == SharedMemory::kNoSlot) return true;
+        ++own_[slot].requests;
+        if (limit == 0) return true;
+        bool is_next = true;
+        for (std::size_t row = 0; row < memory_->row_count(); ++row) {
+            const Time waiting = memory_->cells[row][slot].waiting;
+            is_next = is_next && (waiting == Time{} || waiting >= since);
+        }
+        if (is_next && memory_->count(slot) <= limit) return true;
+        --own_[slot].requests;
+        return false;
+    }
+
     SharedMemory* memory_ = nullptr;
     SharedMemory::Cell* own_ = nullptr;
     std::vector<std::uint16_t> marked_;

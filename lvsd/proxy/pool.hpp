@@ -1,54 +1,60 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The servers of a route. A Pool takes them in turn: in any series of choices, each server gets its share by weight.
+// A pool in one worker: its servers as they are now, its scheduler, and its waiting requests. It outlives changes of the
+// routes, so a request that waits or is repeated sees the present servers. A removed pool keeps its last ones.
 //
-// Pure. Owner: the worker.
+// Each service has pools of its own. The pools of one [server_group] share limits and persistence in the SharedMemory.
+//
+// Pure. Owners: each ServiceConfig that has it, and the Balancer while requests wait.
 #pragma once
 
-#include <cstdint>
-#include <string>
-#include <string_view>
+#include <list>
 #include <vector>
 
-#include "lvsd/base/base.hpp"
-#include "lvsd/base/hash.hpp"
+#include "lvsd/proxy/scheduler.hpp"
 
 namespace lvs::proxy {
 
-struct Member {
-    Endpoint address;
-    std::uint32_t weight = 1;              // 0: it drains, and gets only the requests of its sessions
-    std::uint32_t limit = 0;               // requests or connections at a time; 0: any number
-    std::uint16_t slot = 0;                // in the SharedMemory; 0: nobody counts its requests
-    bool follows_port = false;             // gets a TCP connection on the port that the client has connected to
-    std::string name{}, host{}, cookie{};  // as in model::RealServer
-    friend bool operator==(const Member&, const Member&) = default;
+struct PoolConfig {
+    std::uint64_t id = 0;               // a pool continues the one with this id in the former routes of its service
+    std::uint64_t part = pool_key("");  // its key in the counters
+    std::string group{};                // empty: none
+    Scheduling scheduling{};
+    Duration queue_timeout = std::chrono::seconds(5);
+    std::vector<Member> servers{};  // also those that are not in use; the sorry server is the last
+    friend bool operator==(const PoolConfig&, const PoolConfig&) = default;
 };
 
-// Hashes that identify a part of a service in counters and sticky cookies. They are the same on every director.
-[[nodiscard]] std::uint64_t stats_key(const Endpoint& server);
-[[nodiscard]] inline std::uint64_t stats_key(std::string_view route) {  // its name
-    return hash_of(route);
-}
-[[nodiscard]] inline std::uint64_t stats_key(std::uint64_t route, std::uint64_t server) {  // one server in one route
-    return mixed(route + server);
-}
+using ServerChanges = std::vector<std::pair<std::uint32_t, Member>>;  // by position in PoolConfig::servers
+// Both lists must have the same size.
+[[nodiscard]] ServerChanges changes_between(const std::vector<Member>& before, const std::vector<Member>& after);
+
+struct Exchange;
 
 class Pool {
 public:
-    Pool() = default;
-    explicit Pool(std::vector<Member> members, bool has_weights = true);
-    // `avoided`: servers that failed for this request. Returns null if no server is left.
-    [[nodiscard]] const Member* choose(const std::vector<Endpoint>& avoided = {});
-    // Also finds a server that drains. Null: no such server takes requests.
-    [[nodiscard]] const Member* find(std::uint64_t part) const;
+    using Queue = std::list<Exchange*>;  // the oldest first
+    static constexpr std::size_t kMaxQueue = 2048;
+
+    void configure(PoolConfig config);
+    void change(const ServerChanges& changes);
+
+    [[nodiscard]] const PoolConfig& config() const { return config_; }
+    [[nodiscard]] Scheduler& scheduler() { return scheduler_; }
+    // By stats_key(). Null: there is no such server.
+    [[nodiscard]] const Member* find(std::uint64_t server) const;
+    [[nodiscard]] const Member* find_in_use(std::uint64_t server) const;
     // The stats_key() of the server that the value of a sticky cookie names; 0: it names none.
     [[nodiscard]] std::uint64_t server_of(std::string_view cookie) const;
 
+    Queue queue;  // only the Balancer changes it
+
 private:
-    std::vector<Member> members_;
-    std::vector<std::uint64_t> keys_;
-    std::vector<std::int64_t> credit_;
+    void index();
+
+    PoolConfig config_;
+    std::vector<std::uint64_t> keys_;  // stats_key() of each server
+    Scheduler scheduler_;
 };
 
 }  // namespace lvs::proxy

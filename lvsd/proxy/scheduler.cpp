@@ -21,11 +21,9 @@ class Pin {
 public:
     // Finds the client's entry, or else the one to replace.
     Pin(SharedMemory& memory, const Scheduling& of, Time now, const IpAddress& client) {
-        const auto& [address, length] = of.persistence_key;
+        const auto& [address, length] = of.persistence_network;
         const auto network = client.family() == address.family() ? model::network_of(client, length) : client;
-        const auto service =
-            mixed(memory.seed ^ of.persistence_route ^ stats_key(Endpoint{address, of.persistence_port}));
-        const auto hash = mixed(service ^ stats_key(Endpoint{network, 0}));
+        const auto hash = mixed(mixed(memory.seed ^ of.persistence_zone) ^ stats_key(Endpoint{network, 0}));
         const auto tag = hash >> 44U;
         renewed_ = second_of(now + of.persistence) << 36U | tag << 16U;
         for (auto& each : memory.clients[hash % SharedMemory::kBuckets]) {
@@ -51,8 +49,12 @@ private:
 
 }  // namespace
 
-Scheduler::Scheduler(const Scheduling& scheduling, std::vector<Member> members)
-    : scheduling_(scheduling), members_(std::move(members)) {
+void Scheduler::configure(const Scheduling& scheduling, std::vector<Member> members) {
+    scheduling_ = scheduling;
+    members_ = std::move(members);
+    keys_.clear();
+    ends_.clear();
+    stride_ = 1;
     std::erase_if(members_, [](const Member& member) { return member.weight == 0; });
     std::uint32_t divisor = 0;
     for (auto& member : members_) {
@@ -72,7 +74,7 @@ Scheduler::Scheduler(const Scheduling& scheduling, std::vector<Member> members)
 }
 
 const Member* Scheduler::choose(SharedMemory& memory, const Endpoint& client, Avoided avoided,
-                                std::optional<std::uint64_t> key) const {
+                                std::optional<std::uint64_t> key) {
     using enum Scheduling::Method;
     if (members_.empty()) return nullptr;
     const auto method = scheduling_.method;
@@ -80,10 +82,21 @@ const Member* Scheduler::choose(SharedMemory& memory, const Endpoint& client, Av
         return by_hash(
             key.value_or(stats_key(Endpoint{client.address, scheduling_.hashes_port ? client.port : std::uint16_t{0}})),
             avoided);
-    auto& turns = memory.slots[members_.front().slot].turns;
-    if (method == lc || method == wlc) return least_used(memory, avoided.empty() ? turns++ : turns.load(), avoided);
-    return avoided.empty() ? in_turn(turns++)
-                           : by_hash(stats_key(client), avoided);  // a second try takes nobody's turn
+    if (method == fo) return heaviest(avoided);
+    const bool counts = method == lc || method == wlc;
+    if (!avoided.empty()) {  // a second try takes nobody's turn
+        ++second_tries_;
+        return counts ? least_used(memory, second_tries_, avoided) : by_hash(mixed(second_tries_), avoided);
+    }
+    const auto turn = scheduling_.shares_turns ? memory.slots[members_.front().slots.widest()].turns++ : turns_++;
+    return counts ? least_used(memory, turn, avoided) : in_turn(turn);
+}
+
+const Member* Scheduler::heaviest(Avoided avoided) const {
+    const Member* best = nullptr;
+    for (const auto& member : members_)
+        if (!is_avoided(member, avoided) && (best == nullptr || member.weight > best->weight)) best = &member;
+    return best;
 }
 
 const Member* Scheduler::in_turn(std::uint64_t turn) const {
@@ -97,7 +110,7 @@ const Member* Scheduler::least_used(const SharedMemory& memory, std::uint64_t tu
     for (std::size_t i = 0; i < members_.size(); ++i) {
         const auto& member = members_[(turn + i) % members_.size()];
         if (is_avoided(member, avoided)) continue;
-        const auto count = memory.count(member.slot);
+        const auto count = memory.count(member.slots.widest());
         if (best == nullptr || count * best->weight < least * member.weight)
             std::tie(best, least) = std::pair(&member, count);
     }
@@ -120,7 +133,7 @@ const Member* Scheduler::by_hash(std::uint64_t key, Avoided avoided) const {
 
 const Member* Scheduler::usable(std::uint16_t slot, Avoided avoided) const {
     if (slot == SharedMemory::kNoSlot) return nullptr;
-    const auto found = std::ranges::find(members_, slot, &Member::slot);
+    const auto found = std::ranges::find(members_, slot, [](const Member& each) { return each.slots.widest(); });
     return found == members_.end() || is_avoided(*found, avoided) ? nullptr : &*found;
 }
 
@@ -133,8 +146,8 @@ bool Scheduler::pin(SharedMemory& memory, Time now, const IpAddress& client, con
                     Avoided avoided) const {
     while (scheduling_.persistence != Duration{}) {
         Pin entry(memory, scheduling_, now, client);
-        if (entry.slot() != server.slot && usable(entry.slot(), avoided) != nullptr) return false;
-        if (entry.set(server.slot)) break;
+        if (entry.slot() != server.slots.widest() && usable(entry.slot(), avoided) != nullptr) return false;
+        if (entry.set(server.slots.widest())) break;
     }
     return true;
 }

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Chooses the server of a connection with `forward = "proxy"`, or of a request for which a Pool will not do. All its state is in the SharedMemory, so the workers act
-// as one, and a reload or a restart changes nothing. Pure.
+// Chooses a server of a pool, for a request, a TCP connection or late binding. Counts and persistent clients are in the
+// SharedMemory, so the workers act as one, and a reload or a restart changes nothing. Pure.
 //
 //   rr, wrr   in turn. In each round a server of wrr gets as many turns as its weight says, spread over the round.
 //   lc, wlc   the server with the fewest connections, for wlc in relation to its weight. Equal ones take turns.
 //   hash      for sh and mh: weighted rendezvous hashing of the client's address. It depends only on the addresses and
 //             weights of the servers, so all directors agree. If a server leaves, only its own clients move.
+//   fo        the server with the highest weight, and of equal ones the first.
 //
 // With persistence a client is pinned to its server. The table has room for half a million clients; a new client
 // replaces the one of its bucket that expires first.
@@ -14,23 +15,23 @@
 
 #include <optional>
 #include <span>
+#include <vector>
 
-#include "lvsd/proxy/pool.hpp"
+#include "lvsd/proxy/member.hpp"
 
 namespace lvs::proxy {
 
 struct SharedMemory;
 
 struct Scheduling {
-    enum class Method : std::uint8_t { rr, wrr, lc, wlc, hash };
-    Method method = Method::wlc;
+    enum class Method : std::uint8_t { rr, wrr, lc, wlc, hash, fo };
+    Method method = Method::wrr;
     bool hashes_port = false;
-    bool retries = true;     // a connection that a server refuses or ignores goes to another one
-    Duration persistence{};  // 0: none
-    // The service's first address. The length applies to clients of its family: those of one network count as one.
-    Prefix persistence_key{};
-    std::uint16_t persistence_port = 0;
-    std::uint64_t persistence_route = 0;  // a client has a server for each value
+    bool retries = true;                 // a connection that a server refuses or ignores goes to another one
+    Duration persistence{};              // 0: none
+    std::uint64_t persistence_zone = 0;  // a client has one server in all pools with this value
+    Prefix persistence_network{};        // clients of its family count as one if they agree in so many bits
+    bool shares_turns = false;           // all workers have one round robin. It needs slots; otherwise each has its own
     friend bool operator==(const Scheduling&, const Scheduling&) = default;
 };
 
@@ -38,12 +39,13 @@ class Scheduler {
 public:
     using Avoided = std::span<const Endpoint>;  // servers that have failed for this connection, or are full
 
-    // Ignores the members with weight 0.
-    Scheduler(const Scheduling& scheduling, std::vector<Member> members);
+    Scheduler() = default;
+    Scheduler(const Scheduling& scheduling, std::vector<Member> members) { configure(scheduling, std::move(members)); }
+    // Ignores the members with weight 0. The round goes on.
+    void configure(const Scheduling& scheduling, std::vector<Member> members);
     // Ignores persistence. Null: no server is left. `key` is hashed instead of the client.
     [[nodiscard]] const Member* choose(SharedMemory& memory, const Endpoint& client, Avoided avoided,
-                                       std::optional<std::uint64_t> key = {}) const;
-    [[nodiscard]] const Member* by_hash(std::uint64_t key, Avoided avoided) const;
+                                       std::optional<std::uint64_t> key = {});
 
     // The server of a persistent client. Null: it has none that it can use.
     [[nodiscard]] const Member* pinned(SharedMemory& memory, Time now, const IpAddress& client, Avoided avoided) const;
@@ -54,6 +56,8 @@ public:
     void renew(SharedMemory& memory, Time now, const IpAddress& client, std::uint16_t slot) const;
 
 private:
+    [[nodiscard]] const Member* by_hash(std::uint64_t key, Avoided avoided) const;
+    [[nodiscard]] const Member* heaviest(Avoided avoided) const;
     [[nodiscard]] const Member* in_turn(std::uint64_t turn) const;
     [[nodiscard]] const Member* least_used(const SharedMemory& memory, std::uint64_t turn, Avoided avoided) const;
     [[nodiscard]] const Member* usable(std::uint16_t slot, Avoided avoided) const;
@@ -63,6 +67,7 @@ private:
     std::vector<std::uint64_t> keys_;  // stats_key() of each member
     std::vector<std::uint64_t> ends_;  // each member has the places of a round up to here
     std::uint64_t stride_ = 1;         // from one turn's place to the next
+    std::uint64_t turns_ = 0, second_tries_ = 0;
 };
 
 }  // namespace lvs::proxy

@@ -19,10 +19,11 @@ struct Service {
     Mode mode = Mode::http;
     model::ProxySettings settings;
     std::set<std::uint64_t> parts{
-        kWholeService};         // counter keys: also stats_key() of each route and server, up or down
+        kWholeService};         // counter keys: also stats_key() of each route, pool and server, up or down
     bool is_encrypted = false;  // terminates TLS; lvsd listens only if there is a certificate
     wire::Tls tls;
     std::vector<Route> routes;
+    std::vector<PoolConfig> pools;
     bool is_starting = false;  // no server is up, but a first check still runs: new clients wait
     bool binds_late = false;
     // The servers whose connections are counted, by stats_key(), and when their TCP connections end (slot_table.hpp).
@@ -32,5 +33,8 @@ struct Service {
     Challenges challenges{};
     bool is_optional = false;  // the director can serve although lvsd cannot listen for this one
 };
+
+// These pools of a list of services may have other weights, and their service other `deadlines`. Nothing else is new.
+using PoolChanges = std::map<std::size_t, std::set<std::size_t>>;  // the positions of a service and of its pools
 
 }  // namespace lvs::proxy

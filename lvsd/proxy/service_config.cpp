@@ -78,22 +78,35 @@ bool Rewrite::has(const std::vector<std::string>& names, std::string_view name) 
 ServiceConfig::PreparedRoute::PreparedRoute(const Route& route, const ServiceConfig& service)
     : Route(route),
       part(key()),
-      pool(servers, scheduling.method != Scheduling::Method::rr),
       hash_by(model::parse_request_key(settings.hash_by).value_or(model::RequestKey{})),
       request(service.settings.rules.request, rules.request),
       response(service.settings.rules.response, rules.response),
       limit(limit_of(rules.rate_limit, mixed(service.key + part))),
-      location(template_of(action.redirect == "https" ? "https://${host}${path}${query}" : action.redirect)),
       tls_key(key_of(settings.tls)),
       has_request_id(request.uses(model::Variable::request_id) || response.uses(model::Variable::request_id)) {
-    const bool takes_turns = scheduling.method <= Scheduling::Method::wrr && scheduling.persistence == Duration{};
-    if (service.mode == Mode::tcp || !takes_turns) scheduler.emplace(scheduling, servers);
-    if (action.strips_prefix || !action.rewrite.empty()) rewrite.emplace(action, !match.regex.empty());
+    if (path.is_given()) rewrite.emplace(path, !match.regex.empty());
+    if (const auto* to = std::get_if<model::ToPool>(&action)) pool = service.pools.at(to->pool);
+    if (const auto* redirect = std::get_if<model::Redirect>(&action))
+        location = template_of(redirect->url == "https" ? "https://${host}${path}${query}" : redirect->url);
+    if (std::holds_alternative<model::Webroot>(action)) {
+        pool = std::make_shared<Pool>();
+        pool->configure({.queue_timeout = service.settings.queue_timeout});
+    }
 }
 
 // The matches move to the table.
-ServiceConfig::ServiceConfig(Mode how, const std::vector<Route>& all, model::ProxySettings with, std::string_view name)
+ServiceConfig::ServiceConfig(Mode how, const std::vector<Route>& all, std::vector<PoolConfig> pool_configs,
+                             model::ProxySettings with, std::string_view name, const ServiceConfig* former)
     : mode(how), settings(std::move(with)), key(hash_of(name)), limit(limit_of(settings.rules.rate_limit, key)) {
+    std::map<std::uint64_t, std::shared_ptr<Pool>> known;
+    if (former != nullptr && former->mode == mode)
+        for (const auto& pool : former->pools)
+            known.emplace(pool->config().id, pool);
+    for (auto& config : pool_configs) {
+        const auto found = known.extract(config.id);
+        pools.push_back(found ? found.mapped() : std::make_shared<Pool>());
+        pools.back()->configure(std::move(config));
+    }
     std::vector<model::RouteMatch> matches;
     routes.reserve(all.size());
     for (const auto& route : all)

@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The routes and settings of one virtual service in a worker. A change creates a new ServiceConfig; a running request keeps the
-// ServiceConfig that it began with.
+// ServiceConfig that it began with. The pools pass from one ServiceConfig to the next.
 #pragma once
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <vector>
 
 #include "lvsd/model/proxy_values.hpp"
 #include "lvsd/proxy/access_log.hpp"
+#include "lvsd/proxy/pool.hpp"
 #include "lvsd/proxy/route_table.hpp"
-#include "lvsd/proxy/scheduler.hpp"
 #include "lvsd/proxy/variables.hpp"
 
 namespace lvs::proxy {
 
-// tls: lvsd-proxy passes TLS through and does not decrypt it. tcp: `forward = "proxy"`; one route has all servers.
+// tls: lvsd-proxy passes TLS through and does not decrypt it. tcp: `forward = "proxy"`; it has one route and one pool.
 enum class Mode : std::uint8_t { http, tls, tcp };
 
 // The answers to http-01 challenges of ACME (RFC 8555 8.3), by their path.
@@ -24,11 +25,10 @@ using Challenges = std::map<std::string, std::string, std::less<>>;
 
 struct Route {
     model::RouteMatch match{};
-    std::vector<Member> servers{};
     model::RouteAction action{};
+    model::PathChange path{};
     model::Rules rules{};
     model::RouteSettings settings{};
-    Scheduling scheduling{.method = Scheduling::Method::wrr};
     std::string name{};  // empty: that of its match
     [[nodiscard]] std::uint64_t key() const { return stats_key(name.empty() ? name_of(match) : name); }
     friend bool operator==(const Route&, const Route&) = default;
@@ -68,9 +68,8 @@ struct Limit {  // `rate_limit`, parsed
 struct ServiceConfig {
     struct PreparedRoute : Route {  // a route, prepared for requests
         PreparedRoute(const Route& route, const ServiceConfig& service);
-        std::uint64_t part;  // the route's key in the counters
-        Pool pool;
-        std::optional<Scheduler> scheduler;  // it chooses instead of `pool`
+        std::uint64_t part;          // the route's key in the counters
+        std::shared_ptr<Pool> pool;  // with `webroot` it has only the queue; null: the route responds at once
         model::RequestKey hash_by;
         Rewrite request, response;
         std::optional<Limit> limit;
@@ -80,12 +79,15 @@ struct ServiceConfig {
         bool has_request_id = false;
     };
     // `name` keeps the limits of its clients apart from those of other services.
-    ServiceConfig(Mode how, const std::vector<Route>& all, model::ProxySettings with = {}, std::string_view name = {});
+    // The pools of `former` that have the same id go on, and get their new settings.
+    ServiceConfig(Mode how, const std::vector<Route>& all, std::vector<PoolConfig> pool_configs,
+                  model::ProxySettings with = {}, std::string_view name = {}, const ServiceConfig* former = nullptr);
     [[nodiscard]] http::HeadLimits request_limits() const { return {settings.max_header_size, settings.max_headers}; }
     Mode mode;
     model::ProxySettings settings;
     std::uint64_t key;  // a hash of its name
     std::optional<Limit> limit;
+    std::vector<std::shared_ptr<Pool>> pools;
     std::vector<PreparedRoute> routes;
     RouteTable route_table;
     Challenges challenges;    // they come before the routes
@@ -94,7 +96,7 @@ struct ServiceConfig {
 
 // Whether a server of a service with Mode::tcp has this address and port.
 [[nodiscard]] inline bool is_server_of(const ServiceConfig& service, const Endpoint& end) {
-    return std::ranges::any_of(service.routes.front().servers, [&end](const Member& each) {
+    return std::ranges::any_of(service.pools.front()->config().servers, [&end](const Member& each) {
         return each.address.address == end.address && (each.follows_port || each.address.port == end.port);
     });
 }

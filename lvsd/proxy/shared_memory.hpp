@@ -28,7 +28,7 @@ struct SharedMemory {
 
     struct Slot {
         std::atomic<Time> deadline;        // the TCP connections of this slot end then; Time::max(): never
-        std::atomic<std::uint64_t> turns;  // in the first slot of a service: the position of its round robin
+        std::atomic<std::uint64_t> turns;  // in the first slot of a pool: the position of its round robin
         // For the next lvsd: hashes of the service's name, of its first address and of the server.
         std::uint64_t name, address, server;
         Duration drain_timeout;

@@ -7,6 +7,7 @@ namespace lvs::proxy {
 namespace {
 
 constexpr Duration kSlotRest = std::chrono::seconds(10);  // by then no worker uses a slot that has ended
+constexpr Duration kGroupRest = std::chrono::minutes(1);  // a server that returns by then has its clients again
 constexpr Duration kLongestDrain = std::chrono::days(31);
 
 model::Identity<std::uint64_t> hashed_identity(const Service& service) {
@@ -16,12 +17,17 @@ model::Identity<std::uint64_t> hashed_identity(const Service& service) {
     return out;
 }
 
+// No service has such a name.
+std::string owner_name(const std::string& group) {
+    return "[" + group + "]";
+}
+
 }  // namespace
 
 SlotTable::SlotTable(SharedMemory& memory, Time now)
     : memory_(memory), last_slot_(static_cast<std::uint16_t>(memory.last_slot)) {
     memory_.slots[SharedMemory::kNoSlot].deadline = Time::max();
-    std::map<std::pair<std::uint64_t, std::uint64_t>, Group> found;
+    std::map<std::pair<std::uint64_t, std::uint64_t>, Owner> found;
     for (std::size_t i = 1; i <= last_slot_; ++i) {
         const auto& slot = memory_.slots[i];
         const Held held{static_cast<std::uint16_t>(i), slot.deadline};
@@ -29,55 +35,60 @@ SlotTable::SlotTable(SharedMemory& memory, Time now)
             ended_.push_back({held.slot, now});
             continue;
         }
-        auto& group = found[{slot.name, slot.address}];
-        group.identity = {std::to_string(slot.name), {slot.address}};
-        group.drain_timeout = std::clamp(Duration(slot.drain_timeout), Duration{}, kLongestDrain);
-        group.servers.emplace(slot.server, held);
+        auto& owner = found[{slot.name, slot.address}];
+        owner.identity = {std::to_string(slot.name), {slot.address}};
+        owner.drain_timeout = std::clamp(Duration(slot.drain_timeout), Duration{}, kLongestDrain);
+        owner.servers.emplace(slot.server, held);
     }
-    for (auto& [key, group] : found)
-        groups_.push_back(std::move(group));
+    for (auto& [key, owner] : found)
+        owners_.push_back(std::move(owner));
 }
 
-// Makes `groups_` parallel to the services.
-void SlotTable::follow(const std::vector<Service>& services) {
+// Makes `owners_` parallel to the services and the groups.
+void SlotTable::follow(const std::vector<Service>& services, const std::map<std::string, Deadlines>& groups) {
     std::vector<model::Identity<std::uint64_t>> before, after;
     std::map<std::uint64_t, std::size_t> by_address;
-    auto former = std::exchange(groups_, {});
+    auto former = std::exchange(owners_, {});
     by_name_.clear();
-    for (const auto& group : former)
-        before.push_back(group.identity);
+    for (const auto& owner : former)
+        before.push_back(owner.identity);
     for (const auto& service : services) {
-        by_name_.emplace(service.name, groups_.size());
+        by_name_.emplace(service.name, owners_.size());
         after.push_back(hashed_identity(service));
         for (const auto key : after.back().keys)
-            by_address.emplace(key, groups_.size());
-        groups_.push_back({after.back(), service.drain_timeout});
+            by_address.emplace(key, owners_.size());
+        owners_.push_back({after.back(), service.drain_timeout});
+    }
+    for (const auto& [name, servers] : groups) {
+        by_name_.emplace(name, owners_.size());
+        after.push_back({std::to_string(hash_of(name)), {hash_of(name)}});
+        owners_.push_back({after.back(), kGroupRest});
     }
     const auto predecessors = model::predecessors(before, after);
     for (std::size_t i = 0; i < after.size(); ++i)
-        if (predecessors[i]) groups_[i].servers.swap(former[*predecessors[i]].servers);
-    for (auto& group : former) {
-        const auto& keys = group.identity.keys;
+        if (predecessors[i]) owners_[i].servers.swap(former[*predecessors[i]].servers);
+    for (auto& owner : former) {
+        const auto& keys = owner.identity.keys;
         const auto taken = std::ranges::find_if(keys, [&](std::uint64_t key) { return by_address.contains(key); });
         if (taken != keys.end())
-            groups_[by_address.at(*taken)].servers.merge(group.servers);
-        else if (!group.servers.empty())
-            groups_.push_back(std::move(group));
+            owners_[by_address.at(*taken)].servers.merge(owner.servers);
+        else if (!owner.servers.empty())
+            owners_.push_back(std::move(owner));
     }
 }
 
-void SlotTable::set_deadlines(Time now, Group& group, const std::map<std::uint64_t, Time>& listed) {
-    for (auto next = group.servers.begin(); next != group.servers.end();) {
+void SlotTable::set_deadlines(Time now, Owner& owner, const Deadlines& listed) {
+    for (auto next = owner.servers.begin(); next != owner.servers.end();) {
         const auto each = next++;
         auto& [server, held] = *each;
         const auto before = held.deadline;
         if (const auto found = listed.find(server); before > now)
-            held.deadline = found != listed.end() ? found->second : std::min(before, now + group.drain_timeout);
+            held.deadline = found != listed.end() ? found->second : std::min(before, now + owner.drain_timeout);
         memory_.slots[held.slot].deadline = held.deadline;
         if (held.deadline < before) ++memory_.cuts;
         if (held.deadline > now) continue;
         ended_.push_back({held.slot, now});
-        group.servers.erase(each);
+        owner.servers.erase(each);
     }
 }
 
@@ -93,43 +104,73 @@ std::uint16_t SlotTable::take_slot(Time now) {
     return last_slot_;
 }
 
-bool SlotTable::update(Time now, std::vector<Service>& services) {
-    follow(services);
-    for (std::size_t i = services.size(); i < groups_.size(); ++i)
-        set_deadlines(now, groups_[i], {});
+bool SlotTable::update_owner(Time now, const std::string& name, const Deadlines& listed) {
+    auto& owner = owners_[by_name_.at(name)];
+    set_deadlines(now, owner, listed);
     bool has_room = true;
-    for (std::size_t i = 0; i < services.size(); ++i) {
-        auto& service = services[i];
-        auto& group = groups_[i];
-        set_deadlines(now, group, service.deadlines);
-        for (const auto& [server, deadline] : service.deadlines) {
-            if (deadline <= now || group.servers.contains(server)) continue;
-            const auto slot = take_slot(now);
-            has_room = has_room && slot != SharedMemory::kNoSlot;
-            if (slot == SharedMemory::kNoSlot) continue;
-            memory_.slots[slot].deadline = deadline;
-            group.servers.emplace(server, Held{slot, deadline});
-        }
-        const auto name = hash_of(service.name);
-        for (const auto& [server, held] : group.servers) {
-            auto& slot = memory_.slots[held.slot];
-            std::tie(slot.name, slot.address, slot.server) = std::tuple(name, group.identity.keys.at(0), server);
-            slot.drain_timeout = group.drain_timeout;
-        }
-        for (auto& route : service.routes)
-            for (auto& member : route.servers) {
-                const auto [first, end] = group.servers.equal_range(stats_key(member.address));
-                if (first != end && service.deadlines.contains(first->first)) member.slot = first->second.slot;
-            }
+    for (const auto& [server, deadline] : listed) {
+        if (deadline <= now || owner.servers.contains(server)) continue;
+        const auto slot = take_slot(now);
+        has_room = has_room && slot != SharedMemory::kNoSlot;
+        if (slot == SharedMemory::kNoSlot) continue;
+        memory_.slots[slot].deadline = deadline;
+        owner.servers.emplace(server, Held{slot, deadline});
+    }
+    for (const auto& [server, held] : owner.servers) {
+        auto& slot = memory_.slots[held.slot];
+        slot.name = hash_of(name);
+        slot.address = owner.identity.keys.at(0);
+        slot.server = server;
+        slot.drain_timeout = owner.drain_timeout;
     }
     return has_room;
+}
+
+bool SlotTable::update(Time now, std::vector<Service>& services) {
+    std::map<std::string, Deadlines> groups;
+    for (const auto& service : services)
+        for (const auto& pool : service.pools)
+            for (const auto& member : pool.servers)
+                if (!pool.group.empty() && service.deadlines.contains(stats_key(member.address)))
+                    groups[owner_name(pool.group)].emplace(stats_key(member.address), Time::max());
+    follow(services, groups);
+    for (auto i = services.size() + groups.size(); i < owners_.size(); ++i)
+        set_deadlines(now, owners_[i], {});
+    bool has_room = true;
+    for (const auto& service : services)
+        has_room &= update_owner(now, service.name, service.deadlines);
+    for (const auto& [name, servers] : groups)
+        has_room &= update_owner(now, name, servers);
+    for (auto& service : services)
+        for (auto& pool : service.pools)
+            assign(service, pool);
+    return has_room;
+}
+
+// With routes, only a new configuration changes the deadlines.
+bool SlotTable::update_deadlines(Time now, const Service& service) {
+    return service.mode != Mode::tcp || update_owner(now, service.name, service.deadlines);
+}
+
+std::uint16_t SlotTable::slot_of(const std::string& owner, std::uint64_t server) const {
+    const auto [first, end] = owners_[by_name_.at(owner)].servers.equal_range(server);
+    return first != end ? first->second.slot : SharedMemory::kNoSlot;
+}
+
+void SlotTable::assign(const Service& service, PoolConfig& pool) const {
+    for (auto& member : pool.servers) {
+        const auto key = stats_key(member.address);
+        if (!service.deadlines.contains(key)) continue;
+        member.slots.own = slot_of(service.name, key);
+        if (!pool.group.empty()) member.slots.group = slot_of(owner_name(pool.group), key);
+    }
 }
 
 std::optional<std::uint64_t> SlotTable::count(const std::string& service, std::uint64_t server) const {
     const auto found = by_name_.find(service);
     if (found == by_name_.end()) return std::nullopt;
     std::optional<std::uint64_t> out;
-    for (auto [each, end] = groups_[found->second].servers.equal_range(server); each != end; ++each)
+    for (auto [each, end] = owners_[found->second].servers.equal_range(server); each != end; ++each)
         out = out.value_or(0) + memory_.count(each->second.slot);
     return out;
 }

@@ -7,6 +7,8 @@
 //   - Any other server gets the `drain_timeout` of its service, also if the whole service is gone.
 //   - A deadline that has passed is final. If the server returns, it gets another slot.
 // Slots follow a service that gets another name or address (lvsd/model/identity.hpp), also across a restart.
+//
+// A counted server of a [server_group] has a second slot, which all services share. It ends no connection.
 #pragma once
 
 #include <deque>
@@ -24,8 +26,11 @@ public:
     // Continues with the slots that a former lvsd has left in `memory`, which must outlive this object.
     SlotTable(SharedMemory& memory, Time now);
 
-    // Takes the complete list of services, and sets the slot of each Member. False: some server got none.
+    // Takes the complete list of services, and sets the slots of each Member. False: some server got none.
     bool update(Time now, std::vector<Service>& services);
+    // For a service of the latest list: takes its new `deadlines`, or sets the slots of one of its pools.
+    bool update_deadlines(Time now, const Service& service);
+    void assign(const Service& service, PoolConfig& pool) const;
     // The connections or requests of a server (its stats_key()) in all processes. Absent: it has no slot.
     [[nodiscard]] std::optional<std::uint64_t> count(const std::string& service, std::uint64_t server) const;
 
@@ -38,17 +43,20 @@ private:
         std::uint16_t slot;
         Time deadline;
     };
-    struct Group {  // the slots of one service
+    struct Owner {  // the slots of one service, or of one server group
         model::Identity<std::uint64_t> identity{};
         Duration drain_timeout{};
         std::multimap<std::uint64_t, Held> servers{};  // a server has several after two services have become one
     };
-    void follow(const std::vector<Service>& services);
-    void set_deadlines(Time now, Group& group, const std::map<std::uint64_t, Time>& listed);
+    using Deadlines = std::map<std::uint64_t, Time>;
+    void follow(const std::vector<Service>& services, const std::map<std::string, Deadlines>& groups);
+    bool update_owner(Time now, const std::string& name, const Deadlines& listed);
+    [[nodiscard]] std::uint16_t slot_of(const std::string& owner, std::uint64_t server) const;
+    void set_deadlines(Time now, Owner& owner, const Deadlines& listed);
     [[nodiscard]] std::uint16_t take_slot(Time now);
 
     SharedMemory& memory_;
-    std::vector<Group> groups_;  // parallel to the services; then those of removed services
+    std::vector<Owner> owners_;  // the services, then the groups, then the removed ones
     std::map<std::string, std::size_t> by_name_;
     std::deque<Held> ended_;  // each with the time when it ended, the oldest first
     std::uint16_t last_slot_;

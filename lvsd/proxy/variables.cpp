@@ -41,9 +41,9 @@ void expand(std::string& out, const model::Template& text, const Variables& vari
     }
 }
 
-PathRewrite::PathRewrite(const model::RouteAction& action, bool has_regex)
-    : text_(model::parse_template(action.strips_prefix ? "/" : action.rewrite).value_or(model::Template{})),
-      replaces_all_(!action.strips_prefix && (has_regex || text_.has(model::Variable::path))) {}
+PathRewrite::PathRewrite(const model::PathChange& change, bool has_regex)
+    : text_(model::parse_template(change.strips_prefix ? "/" : change.rewrite).value_or(model::Template{})),
+      replaces_all_(!change.strips_prefix && (has_regex || text_.has(model::Variable::path))) {}
 
 std::optional<std::string> PathRewrite::apply(const Variables& variables, std::size_t matched,
                                               bool merges_slashes) const {

@@ -24,7 +24,7 @@ void expand(std::string& out, const model::Template& text, const Variables& vari
 // `strip_prefix` or `rewrite` of a route.
 class PathRewrite {
 public:
-    PathRewrite(const model::RouteAction& action, bool has_regex);
+    PathRewrite(const model::PathChange& change, bool has_regex);
     // The new target. `matched` is as in RouteTable::Found. Absent: the new path would have a dot segment, or
     // normalise_path() refuses it.
     [[nodiscard]] std::optional<std::string> apply(const Variables& variables, std::size_t matched,

@@ -12,7 +12,7 @@ namespace {
 struct Rules {
     using Count = std::uint32_t;
     static bool validate(Mode mode) { return mode <= Mode::tcp; }
-    static bool validate(Scheduling::Method method) { return method <= Scheduling::Method::hash; }
+    static bool validate(Scheduling::Method method) { return method <= Scheduling::Method::fo; }
     static void write(WireWriter& out, const FileText& file) {
         out.text(file.path);
         if (!file.path.empty()) out.long_text(*file.text);

@@ -8,7 +8,8 @@
 //   proxy -> lvsd   Hello (first message), Alive (once a second, with its counts), WantSockets and WantFiles. These
 //                   messages contain no data from a client.
 //
-// A later Put replaces routes, servers and weights. Connections and requests that are under way are not touched.
+// A later Put replaces routes and pools. A change of health or weight is a SetServers with only the changed servers.
+// Connections and requests that are under way are not touched.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +27,7 @@
 
 namespace lvs::proxy::wire {
 
-inline constexpr std::uint32_t kVersion = 8;
+inline constexpr std::uint32_t kVersion = 9;
 inline constexpr std::size_t kMaxCertificate = 60'000;
 inline constexpr std::size_t kPiece = std::size_t{32} * 1024;
 inline constexpr std::size_t kMaxCommand = std::size_t{1} << 30U;
@@ -45,6 +46,7 @@ struct Put {
     model::ProxySettings settings;
     std::optional<Tls> tls{};  // absent: it has not changed. It can have many megabytes
     std::vector<Route> routes;
+    std::vector<PoolConfig> pools{};
     std::vector<Endpoint> late{};  // the addresses of the service, if it uses late binding
     Challenges challenges{};
     friend bool operator==(const Put&, const Put&) = default;
@@ -53,6 +55,11 @@ struct Renew {  // instead of a Put in which only `tls` has changed
     std::uint32_t service = 0;
     Tls tls;
     friend bool operator==(const Renew&, const Renew&) = default;
+};
+struct SetServers {
+    std::uint32_t service = 0;
+    std::map<std::uint32_t, ServerChanges> pools{};  // by position in the latest Put
+    friend bool operator==(const SetServers&, const SetServers&) = default;
 };
 struct Drop {
     std::uint32_t service = 0;
@@ -81,7 +88,7 @@ struct TicketSecrets {  // for TLS session tickets; the first one encrypts
     std::vector<std::string> secrets;
     friend bool operator==(const TicketSecrets&, const TicketSecrets&) = default;
 };
-using Command = std::variant<Put, Drop, Share, Logs, Sockets, Files, BindSocket, TicketSecrets, Renew>;
+using Command = std::variant<Put, Drop, Share, Logs, Sockets, Files, BindSocket, TicketSecrets, Renew, SetServers>;
 
 struct Hello {
     std::uint32_t version = kVersion;
@@ -97,6 +104,7 @@ inline constexpr std::size_t kMaxCounted = 256;
 struct Alive {  // the worker sends several if the counts do not fit into one
     std::vector<Counted> counted;
     std::uint64_t dropped_lines = 0;  // in access logs, since the last report
+    std::uint32_t full_service = 0;   // one that has just used up its share of the descriptors; 0: none
     friend bool operator==(const Alive&, const Alive&) = default;
 };
 struct WantSockets {  // lvsd answers with Sockets

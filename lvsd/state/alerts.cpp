@@ -318,14 +318,14 @@ private:
                 fmt::format("server {} is {}", name(), is_taken_out ? "taken out" : "down"), server.reason,
                 is_taken_out ? fmt::format("lvsctl enable '{}/{}'", service.name, to_string(server.address))
                              : command_to_try(server));
-        for (const auto& each : server.routes) {
+        for (const auto& each : server.pools) {
             if (!each.down.empty() && count(AlertKind::server_down))
-                add(AlertKind::server_down, {}, fmt::format("server {} is down in route {}", name(), each.route),
+                add(AlertKind::server_down, {}, fmt::format("server {} is down in pool {}", name(), each.pool),
                     each.down, command_to_try(server));
             if (!each.outlier.empty() && count(AlertKind::server_outlier))
                 add(AlertKind::server_outlier, {},
-                    fmt::format("server {} is {} route {}", name(),
-                                each.is_ejected ? "ejected from" : "far worse than its neighbours in", each.route),
+                    fmt::format("server {} is {} pool {}", name(),
+                                each.is_ejected ? "ejected from" : "far worse than its neighbours in", each.pool),
                     each.outlier, "lvsctl status " + service.name);
         }
         auto days = kSoon;

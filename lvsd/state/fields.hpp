@@ -346,9 +346,9 @@ void fields(V& visit, S& s) {
     visit("recent_time_us", s.recent_time);
 }
 
-template <class V, Either<ServerInRoute> S>
+template <class V, Either<ServerInPool> S>
 void fields(V& visit, S& s) {
-    visit("route", s.route);
+    visit("pool", s.pool);
     visit("responses", s.responses);
     visit("down", s.down);
     visit("outlier", s.outlier);
@@ -380,7 +380,7 @@ void fields(V& visit, S& s) {
     visit("added", s.is_added);
     visit("name", s.name);
     visit("responses", s.responses, kSilent);
-    visit("routes", s.routes, kSilent);
+    visit("pools", s.pools, kSilent);
 }
 
 template <class V, Either<FastPath> S>
@@ -398,12 +398,22 @@ void fields(V& visit, S& s) {
     visit("require_client_certificate", s.needs_client_certificate);
 }
 
+template <class V, Either<Queue> S>
+void fields(V& visit, S& s) {
+    visit("pool", s.pool);
+    visit("waiting", s.waiting);
+    visit("queued", s.queued);
+    visit("rejected", s.rejected);
+    visit("abandoned", s.abandoned);
+}
+
 template <class V, Either<HttpRoute> S>
 void fields(V& visit, S& s) {
     visit("name", s.name);
     visit("host", s.host);
     visit("path", s.path);
     visit("action", s.action);
+    visit("pool", s.pool);
     visit("sticky_cookie", s.sticky_cookie);
     visit("servers", s.servers);
     visit("standby", s.standby);
@@ -476,6 +486,7 @@ void fields(V& visit, S& s) {
     visit("late_binding", s.late_binding);
     visit("full_nat", s.full_nat);
     visit("leaving", s.is_leaving);
+    visit("queues", s.queues, kSilent);
     visit("routes", s.routes, kSilent);
     visit("merge_slashes", s.merges_slashes);
     visit("trusted_proxies", s.trusted_proxies);

@@ -422,15 +422,15 @@ struct Responses {
     friend bool operator==(const Responses&, const Responses&) = default;
 };
 
-struct ServerInRoute {
-    std::string route;  // its name
+struct ServerInPool {
+    std::string pool;  // its name
     Responses responses{};
-    std::string down{};     // why it fails the checks of this route, although it is up; empty: it does not
+    std::string down{};     // why it fails the checks of this pool, although it is up; empty: it does not
     std::string outlier{};  // how it is far worse than its neighbours; empty: it is not
     bool is_ejected = false;
     NamedCounters by_status{};  // as HttpRoute::requests; not in the JSON
     Histogram duration{};       // not in the JSON
-    friend bool operator==(const ServerInRoute&, const ServerInRoute&) = default;
+    friend bool operator==(const ServerInPool&, const ServerInPool&) = default;
 };
 
 struct Server {
@@ -451,11 +451,11 @@ struct Server {
     WallTime last_source_port_exhausted{};    // when lvsd last saw `source_port_exhausted` grow
     std::vector<Override> overrides;          // at most one that takes it out, and one of its weight
     std::vector<Check> checks;
-    bool is_added = false;                // at run time; the configuration file does not have it
-    bool is_primary = false;              // it tells a check that it is the only server to take writes; not in the JSON
-    std::string name{};                   // from the configuration, or else its host name; empty: it has neither
-    Responses responses{};                // the sum over `routes`
-    std::vector<ServerInRoute> routes{};  // only those that have sent it a request, or in which it is down
+    bool is_added = false;              // at run time; the configuration file does not have it
+    bool is_primary = false;            // it tells a check that it is the only server to take writes; not in the JSON
+    std::string name{};                 // from the configuration, or else its host name; empty: it has neither
+    Responses responses{};              // the sum over `pools`
+    std::vector<ServerInPool> pools{};  // only those that have sent it a request, or in which it is down
     // "web-1 10.0.0.11:80"
     [[nodiscard]] std::string title() const { return (name.empty() ? "" : name + ' ') + to_string(address); }
     friend bool operator==(const Server&, const Server&) = default;
@@ -492,7 +492,7 @@ struct HttpRoute {
     std::string action;      // "http", "tls" (passed through), "redirect", "respond", "webroot"
     std::string sticky_cookie{};
     std::vector<Endpoint> servers{};
-    std::vector<Endpoint> standby{};  // these `servers` get requests only from other routes
+    std::vector<Endpoint> standby{};  // these `servers` get requests only from other pools
     NamedCounters requests{};         // by the class of their status: "2xx", or "none"
     Histogram duration{};             // not in the JSON
     model::RouteMatch match{};        // its clients are only in Networks::written
@@ -501,8 +501,19 @@ struct HttpRoute {
     bool strips_prefix = false;
     std::uint16_t respond = 0;
     Responses responses{};
+    std::string pool{};      // its name; empty: the route takes no servers
     RouteSecrets secrets{};  // not in the JSON; see with_secrets()
     friend bool operator==(const HttpRoute&, const HttpRoute&) = default;
+};
+
+// The requests or connections that wait for a server of one pool, in all processes of lvsd-proxy.
+struct Queue {
+    std::string pool;           // empty: the servers of a service without routes or group
+    std::uint64_t waiting = 0;  // now; the following count since lvsd has started
+    std::uint64_t queued = 0;
+    std::uint64_t rejected = 0;   // the queue was full, or `queue_timeout` has passed
+    std::uint64_t abandoned = 0;  // their clients have left
+    friend bool operator==(const Queue&, const Queue&) = default;
 };
 
 inline constexpr std::size_t kRecentRates = 30;  // with kRateStep: the last minute
@@ -598,6 +609,7 @@ struct Service {
     bool is_leaving = false;                        // a reload has removed it, and its servers drain
     bool is_active = true;  // false: it exists only on the master, which this director is not; not in the JSON
     std::vector<HttpRoute> routes;
+    std::vector<Queue> queues{};  // only of pools that have a limit, or in which a request has waited
     bool merges_slashes = true;
     std::vector<std::string> trusted_proxies{};
     Access access{};

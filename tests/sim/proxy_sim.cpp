@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The Balancer of lvsd-proxy between random clients and servers. Both speak HTTP/1.1 or HTTP/2. They stall, close, reset,
-// refuse and answer early, while reloads change the servers, schedulers, limits and rules and the worker drains. Then all calm down. It checks:
+// refuse and answer early, while verdicts change weights, reloads change the pools, schedulers, limits and rules and the worker drains. Then all calm down. It checks:
 //   - Every request gets one response or a visible failure, and needs no timeout for that.
 //   - Every byte reaches the client or the server of its request, and an incomplete message never looks complete.
 //   - A server reads no POST twice, and a client is not told that a POST was refused if a server has read it.
+//   - A request gets only a server that its pool uses at that moment, and never beyond its limit.
 //   - Without faults every request succeeds.
 //   - Buffers stay within their limits. In the end no connection, place or old configuration is left.
 #include <list>
 #include <random>
+#include <set>
 #include <stdexcept>
 
 #include "lvsd/proxy/balancer.hpp"
@@ -109,10 +111,12 @@ private:
 
     void step() {
         ++steps_;
+        check_choices();
         const auto choice = pick(100);
         if (choice < 2 && links_.size() < 40) return add_client();
         if (choice < 3) return reload();
         if (choice < 4 && has_faults_) return pass(pick(20) == 0 ? 61s : 1s);
+        if (choice < 6) return give_verdict();
         if (choice < 40) return run_proxy(1 + pick(10));
         if (fault(2000)) balancer_.drain(now_ + 1h);
         if (links_.empty()) return;
@@ -126,27 +130,69 @@ private:
         run_peer(link);
     }
 
+    std::uint32_t some_weight(std::size_t position) { return (position == 0 ? !fault(10) : pick(2) == 0) ? 1 : 0; }
+
+    PoolConfig some_pool(std::uint64_t id) {
+        PoolConfig out{.id = id};
+        out.scheduling.method = static_cast<Scheduling::Method>(pick(6));
+        out.scheduling.persistence = pick(4) == 0 ? 10s : 0s;
+        out.scheduling.shares_turns = pick(2) == 0;
+        const bool has_group = pick(2) == 0;
+        for (std::uint16_t i = 1; i <= kServers; ++i) {
+            const Slots slots{i, static_cast<std::uint16_t>(has_group ? kServers + i : 0)};
+            out.servers.push_back(
+                {{IpAddress::from_v4(0x0a000000U + i), 80}, some_weight(i - 1U), pick(3) == 0 ? 2U : 0U, slots});
+        }
+        return out;
+    }
+
+    void give_verdict() {
+        auto& pool = *service_->config->pools[pick(2)];
+        auto& servers = wanted_[pool.config().id];
+        const auto position = pick(kServers);
+        servers[position].weight = some_weight(position);
+        pool.change(changes_between(pool.config().servers, servers));
+        say("server {} of pool {} gets weight {}", position, pool.config().id, servers[position].weight);
+    }
+
+    // Looks at the requests that have got a server since the last call.
+    void check_choices() {
+        for (const auto& connection : balancer_.connections()) {
+            if (connection->is_client) continue;
+            for (const auto& [id, exchange] : static_cast<ServerConnection&>(*connection).streams) {
+                const auto slot = exchange->slots.own;
+                if (!choices_.emplace(exchange->stream.number(), slot).second) continue;
+                const auto& server = wanted_[exchange->stream.pool().config().id][slot - 1U];
+                require(server.weight != 0, "a request got a server that is not in use", slot);
+                const bool is_limited = wanted_[0][slot - 1U].limit != 0 && wanted_[1][slot - 1U].limit != 0;
+                require(!is_limited || memory_->count(slot) <= server.limit, "a server is beyond its limit", slot);
+            }
+        }
+    }
+
     void reload() {
         std::vector<Route> routes{{{.paths = {"/1/"}}, {}}, {{.paths = {"/2/"}}, {}}};
         routes[1].settings.server_protocol = model::ServerProtocol::http2;
+        std::vector<PoolConfig> pools{some_pool(0), some_pool(1)};
+        if (pick(2) == 0) std::swap(pools[0], pools[1]);
         for (auto& route : routes) {
-            route.scheduling.method = static_cast<Scheduling::Method>(pick(5));
-            route.scheduling.persistence = pick(4) == 0 ? 10s : 0s;
+            route.action = model::ToPool{static_cast<std::uint32_t>(pick(2))};
             route.settings.hash_by = pick(2) == 0 ? "path" : "client";
             route.settings.tls.is_on = pick(4) == 0;  // the driver would encrypt; here it only parts the connections
             route.settings.tls.name = pick(2) == 0 ? "${host}" : "";
-            if (pick(3) == 0) route.action.rewrite = "${path}";
+            if (pick(3) == 0) route.path.rewrite = "${path}";
             if (pick(3) == 0) route.rules.request.set = route.rules.response.set = {"X-Id: ${request_id}"};
             if (fault(8)) route.rules.rate_limit.rate = "5/s";
             if (fault(20)) route.rules.allow.written = {"/nobody"};
             route.settings.max_body = fault(8) ? 50'000 : 0;
-            for (std::uint16_t i = 1; i <= kServers; ++i)
-                if (i == 1 ? !fault(10) : pick(2) == 0)
-                    route.servers.push_back({{IpAddress::from_v4(0x0a000000U + i), 80}, 1, pick(3) == 0 ? 2U : 0U, i});
         }
         model::ProxySettings settings;
         settings.max_client_connections = fault(8) ? 3 : 1000;
-        configs_.push_back(service_->config = std::make_shared<ServiceConfig>(Mode::http, routes, settings));
+        service_->config =
+            std::make_shared<ServiceConfig>(Mode::http, routes, pools, settings, "", service_->config.get());
+        configs_.push_back(service_->config);
+        for (const auto& pool : pools)
+            wanted_[pool.id] = pool.servers;
         service_->addresses.assign(fault(10) ? 0 : 1, kListener);
         say("reload");
     }
@@ -163,6 +209,7 @@ private:
         had_faults_ = std::exchange(has_faults_, false);
         for (int quiet = 0; quiet < 3;) {
             const auto before = changes_;
+            check_choices();
             run_proxy(1000);
             for (auto& link : links_) {
                 link.is_stalled = false;
@@ -181,10 +228,13 @@ private:
             run_proxy(1000);
         }
         require(balancer_.connections().empty() && !balancer_.has_queue(), "connections are left");
-        for (std::uint16_t slot = 1; slot <= kServers; ++slot)
+        for (std::uint16_t slot = 1; slot <= 2 * kServers; ++slot)
             require(memory_->cells[0][slot].requests == 0, "a place at a server is still taken", slot);
         require(CountedConnection().take(*memory_, 0, client_key(IpAddress::from_v4(1), service_->config->key), 1),
                 "a connection still counts");
+        const auto& queue = service_->counts[pool_key("")].flow;
+        require(queue.opened == queue.closed, "a request still counts as waiting");
+        require(service_->clients + service_->servers == 0, "a descriptor still counts");
         service_.reset();
         static_cast<void>(balancer_.take_records());
         require(std::ranges::all_of(configs_, [](auto& each) { return each.expired(); }), "a configuration is left");
@@ -460,6 +510,8 @@ private:
     }();
     std::shared_ptr<ServiceState> service_ = std::make_shared<ServiceState>();
     std::vector<std::weak_ptr<ServiceConfig>> configs_;
+    std::array<std::vector<Member>, 2> wanted_;                  // by the id of the pool
+    std::set<std::pair<std::uint64_t, std::uint16_t>> choices_;  // request and slot
     std::vector<Request> requests_;
     std::list<Link> links_;
     std::vector<Link*> by_socket_;

@@ -178,8 +178,10 @@ Lines Top::panels(state::WallTime now, std::size_t room) const {
     const auto routes = service_.empty()                             ? routes_panel(shown_.services, width_)
                         : service != nullptr && reads_http(*service) ? table_of_routes(*service).lines(width_, true)
                                                                      : Lines();
+    const bool has_queues = !service_.empty() && service != nullptr && !service->queues.empty();
+    const auto queues = has_queues ? table_of_queues(*service).lines(width_, true) : Lines();
     const auto history = service_.empty() ? history_panel(shown_.cluster.history, view) : Lines();
-    std::ranges::move(stack_panels({routes, events_panel(events_, service_, view), history}, room - out.size()),
+    std::ranges::move(stack_panels({queues, routes, events_panel(events_, service_, view), history}, room - out.size()),
                       std::back_inserter(out));
     return out;
 }

@@ -10,7 +10,7 @@
 #include "lvsd/ctl/cells.hpp"
 #include "lvsd/ctl/trace/trace.hpp"
 #include "lvsd/proxy/http/forwarded.hpp"
-#include "lvsd/proxy/route_table.hpp"
+#include "lvsd/proxy/routing.hpp"
 #include "lvsd/proxy/variables.hpp"
 
 namespace lvs::ctl {
@@ -34,11 +34,11 @@ void share_out(Traced& out, const HttpRoute& route, const Service& service) {
     }
     for (const auto* server : servers) {
         if (is_standby(*server)) {
-            const auto own = std::ranges::find(server->routes, route.name, &ServerInRoute::route);
-            const bool is_known = own != server->routes.end();
-            out.others.emplace_back(server->address, is_known && !own->down.empty() ? "down in this route: " + own->down
+            const auto own = std::ranges::find(server->pools, route.pool, &ServerInPool::pool);
+            const bool is_known = own != server->pools.end();
+            out.others.emplace_back(server->address, is_known && !own->down.empty() ? "down in this pool: " + own->down
                                                      : is_known && own->is_ejected  ? "ejected: " + own->outlier
-                                                                                    : "standby in this route");
+                                                                                    : "standby in this pool");
             continue;
         }
         const auto weight = server->effective_weight;
@@ -97,15 +97,10 @@ public:
         : url_(url), service_(service), read_(read) {}
 
     Traced run() {
-        const bool is_passed = service_.routes.at(0).action == "tls";
-        const auto written = std::string_view(url_.target).substr(0, url_.target.find('?'));
-        const auto path = is_passed ? "" : normalise_path(written, service_.merges_slashes);
-        if (!path) return {.why = "Servers could read the path in different ways: the response is 400."};
-        if (!is_passed && *path != written) say("The path is normalised to " + *path);
         head_.method = url_.method;
         head_.host = url_.host;
         head_.authority = url_.authority;
-        head_.target = *path + url_.target.substr(written.size());
+        head_.target = is_passed() ? "" : url_.target;
         for (const std::string_view line : url_.headers)
             proxy::http::add_leniently(head_.fields, line.substr(0, line.find(':')), line.substr(line.find(':') + 1));
         find_client();
@@ -113,21 +108,47 @@ public:
         for (const auto& route : service_.routes)
             matches.emplace_back(route.match).clients = networks(route.match.clients.written);
         table_ = proxy::RouteTable(std::move(matches));
-        if (!passes(service_.access, "the service")) return std::move(out_);
-        const proxy::RouteTable::Request request{head_, *path, url_.client.value_or(IpAddress())};
-        const auto found = table_.find(request);
-        if (!found.route)
-            say(found.is_too_costly ? "A regular expression is too costly: the response is 400."
-                : is_passed         ? "No route matches: the client gets a TLS alert."
-                                    : "No route matches: the response is 404.");
-        explain(request, found.route);
-        if (found.route && passes(service_.routes[*found.route].access, "the route") &&
-            has_one_reading(request, *found.route))
-            act(*found.route, found.matched);
+        const auto found =
+            proxy::route_request(table_, head_, url_.client.value_or(IpAddress()), service_.merges_slashes, *this);
+        if (found.route) act(*found.route, found.matched);
         return std::move(out_);
     }
 
+    // ---- proxy::RouteJudge
+    void on_new_path(std::string_view path) { say(fmt::format("The path is normalised to {}", path)); }
+    void on_route(std::optional<std::uint32_t> route) { chosen_ = route; }
+    void on_reading(std::string_view path, std::optional<std::uint32_t> other) {
+        say(fmt::format("A server could take the path for {}, of {}.", path,
+                        other ? "route " + service_.routes[*other].name : "no route"));
+    }
+    void refuse(proxy::Refusal why) {
+        const auto result =
+            is_passed() ? "the client gets a TLS alert." : fmt::format("the response is {}.", status_of(why));
+        switch (why) {
+            case proxy::Refusal::ambiguous_path:
+                return say("Servers could read the path in different ways: " + result);
+            case proxy::Refusal::too_costly:
+                say("A regular expression is too costly: " + result);
+                return explain();
+            case proxy::Refusal::no_route:
+                say("No route matches: " + result);
+                return explain();
+            case proxy::Refusal::rival_route:
+                return say("That path reaches no server: " + result);
+        }
+    }
+    bool passes_service() { return passes(service_.access, "the service"); }
+    bool passes(std::uint32_t route) {
+        if (route == chosen_) explain();
+        return passes(service_.routes[route].access, route == chosen_ ? "the route" : "that route");
+    }
+    bool takes_servers(std::uint32_t route) const { return is_passed() || service_.routes[route].action == "http"; }
+    bool blocks(std::uint32_t route) const {
+        return takes_servers(route) ? service_.routes[route].servers.empty() : service_.routes[route].respond >= 400;
+    }
+
 private:
+    bool is_passed() const { return service_.routes.at(0).action == "tls"; }
     void say(std::string_view line) { out_.why += (out_.why.empty() ? "" : "\n") + printable(line); }
 
     model::Networks networks(const std::vector<std::string>& written) {
@@ -159,10 +180,9 @@ private:
         if (rules.filters_clients() && !url_.client)
             say(fmt::format("Only some clients may use {}; give one with --from.", whose));
         if (url_.client && !rules.admits(*url_.client)) {
-            say(fmt::format(
-                "{} is {} of {}: {}.", to_string(*url_.client),
-                rules.deny.contains(*url_.client) ? "in `deny`" : "not in `allow`", whose,
-                service_.routes.at(0).action == "tls" ? "the connection is closed" : "the response is 403"));
+            say(fmt::format("{} is {} of {}: {}.", to_string(*url_.client),
+                            rules.deny.contains(*url_.client) ? "in `deny`" : "not in `allow`", whose,
+                            is_passed() ? "the connection is closed" : "the response is 403"));
             return false;
         }
         if (access.needs_client_certificate)
@@ -172,10 +192,10 @@ private:
     }
 
     // Names the routes that match too, and those that fail only by a condition.
-    void explain(const proxy::RouteTable::Request& request, std::optional<std::uint32_t> chosen) {
-        const auto all = table_.explain(request);
-        const auto own = std::ranges::find(all, chosen, [](const auto& each) { return each.first; });
-        if (chosen) say(route_text(service_.routes[*chosen], own->second.precedence));
+    void explain() {
+        const auto all = table_.explain({head_, head_.path(), url_.client.value_or(IpAddress())});
+        const auto own = std::ranges::find(all, chosen_, [](const auto& each) { return each.first; });
+        if (chosen_) say(route_text(service_.routes[*chosen_], own->second.precedence));
         for (const auto& [index, judgement] : all) {
             const auto& name = service_.routes[index].name;
             if (has_hidden_condition(service_.routes[index].match, judgement.obstacle))
@@ -184,23 +204,10 @@ private:
                 say(fmt::format("  not {}: it is only for some clients; give one with --from", name));
             else if (!judgement.obstacle.empty() && judgement.obstacle != "path")
                 say(fmt::format("  not {}: the request does not meet its `{}`", name, judgement.obstacle));
-            else if (judgement.obstacle.empty() && chosen && index != chosen)
+            else if (judgement.obstacle.empty() && chosen_ && index != chosen_)
                 say(fmt::format("  not {}: it matches, but {}", name,
                                 why_wins(own->second.precedence, judgement.precedence)));
         }
-    }
-
-    bool has_one_reading(const proxy::RouteTable::Request& request, std::uint32_t chosen) {
-        if (service_.routes[chosen].action != "http") return true;
-        return std::ranges::all_of(other_readings(request.path), [&](const std::string& reading) {
-            const auto other = table_.find({request.head, reading, request.client}).route;
-            if (other == chosen) return true;
-            const auto* route = other ? &service_.routes[*other] : nullptr;
-            const bool blocks = !other || route->respond >= 400 || (route->action == "http" && route->servers.empty());
-            say(fmt::format("A server could take the path for {}, of {}{}", reading,
-                            other ? "route " + route->name : "no route", blocks ? ": the response is 400." : "."));
-            return !blocks && passes(route->access, "that route");
-        });
     }
 
     void act(std::uint32_t index, std::size_t matched) {
@@ -233,6 +240,8 @@ private:
             say(fmt::format("The response is {}.", route.respond));
         else if (route.action == "webroot")
             say("The response is a file in its `webroot`.");
+        else if (!takes_servers(index))
+            say(fmt::format("The route has `{}`.", route.action));
         else
             share_out(out_, route, service_);
     }
@@ -242,6 +251,7 @@ private:
     const ReadText& read_;
     proxy::http::Head head_;
     proxy::RouteTable table_;
+    std::optional<std::uint32_t> chosen_;
     Traced out_;
 };
 

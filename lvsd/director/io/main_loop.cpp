@@ -233,6 +233,7 @@ void MainLoop::turn() {
     auto out = director_->step(begin, observe());
     if (out.patch) stats_.plan_duration.observe(monotonic_now() - begin);
     const bool has_changed = std::exchange(has_changed_, false) || out.has_changed;
+    proxy_.update_pools(desired().proxy.value, out.pools);
     if (desired().is_running()) reconcile(std::move(out.patch));
     for (auto& effect : out.effects)
         carry_out(effect);

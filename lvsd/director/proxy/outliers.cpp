@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "lvsd/base/messages.hpp"
-#include "lvsd/proxy/pool.hpp"
+#include "lvsd/proxy/member.hpp"
 
 namespace lvs::director {
 namespace {
@@ -74,7 +74,7 @@ std::string time_text(double bound) {
     return bound < 1 ? fmt::format("{:g} ms", 1000 * bound) : fmt::format("{:g} s", bound);
 }
 
-// The samples of the servers of one route that have enough requests.
+// The samples of the servers of one pool that have enough requests.
 struct Neighbourhood {
     std::vector<double> shares;
     std::vector<std::size_t> medians;  // without the servers that mostly fail, because errors come fast
@@ -116,7 +116,7 @@ struct Outliers::Step {
         return &part;
     }
 
-    void set_fault(Part& part, const Endpoint& server, const std::string& route, std::string fault) {
+    void set_fault(Part& part, const Endpoint& server, const std::string& pool, std::string fault) {
         const bool ejects = !fault.empty() && status.config->passive_check;
         if (ejects) {
             if (now - part.last_ejected > 2 * kLongestEjection) part.ejections = 0;
@@ -131,18 +131,17 @@ struct Outliers::Step {
                                    : "is an outlier in";
         out.push_back(
             events::daemon_event(ev::server_outlier, part.fault.empty() ? Level::notice : Level::warning,
-                                 fmt::format("server {} {} route {} of {}{}{}", to_string(server), what, route,
+                                 fmt::format("server {} {} pool {} of {}{}{}", to_string(server), what, pool,
                                              status.config->name, part.fault.empty() ? "" : ": ", part.fault),
-                                 {{"service", status.config->name}, {"server", to_string(server)}, {"route", route}}));
+                                 {{"service", status.config->name}, {"server", to_string(server)}, {"pool", pool}}));
     }
 
-    void update_route(const model::HttpRoute& route, const std::set<Endpoint>& serving) {
-        const auto name = name_of(route);
-        const auto key = proxy::stats_key(name);
-        if (sample(key) == nullptr) return;
+    void update_pool(const model::Pool& pool, const std::set<Endpoint>& serving) {
+        const auto& name = pool.name;
+        const auto key = proxy::pool_key(name);
         std::vector<std::tuple<Endpoint, Part*, Sample>> judged;
         Neighbourhood all;
-        for (const auto& server : route.servers) {
+        for (const auto& server : pool.servers) {
             auto* part = sample(proxy::stats_key(key, proxy::stats_key(server)));
             if (part == nullptr) continue;
             if (part->ejected_until && (now >= *part->ejected_until || !status.config->passive_check)) {
@@ -185,8 +184,12 @@ bool Outliers::update(Time now, const engine::Engine& engine, const ProxyTotals&
         for (const auto& server : status->servers)
             if (server.effective_weight != 0) serving.insert(server.address);
         Step step{now, *status, total_of, services_[config.name], std::move(former[config.name]), out};
+        std::set<std::uint32_t> used;
         for (const auto& route : config.routes)
-            step.update_route(route, serving);
+            if (step.sample(proxy::stats_key(name_of(route))) != nullptr && takes_servers(route))
+                used.insert(std::get<model::ToPool>(route.action).pool);
+        for (const auto pool : used)
+            step.update_pool(config.pools[pool], serving);
         has_changed |= step.has_changed;
     }
     return has_changed;

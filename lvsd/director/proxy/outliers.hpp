@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Finds the servers that serve a route far worse than its other servers do, although they pass their checks. It reads
+// Finds the servers that serve a pool far worse than its other servers do, although they pass their checks. It reads
 // the counters of lvsd-proxy once a second. Pure.
 //
 // The recent requests of a server are those of the last 10 seconds, or of up to a minute until there are 20. It is judged
@@ -8,8 +8,8 @@
 //   - at least 5 and at least 20 % of its requests end with 5xx or without a response, and that is 5 times their share, or
 //   - most of its responses take more than 250 ms, and more than 4 times as long as most of theirs.
 //
-// With `passive_check` an outlier is ejected from the route for 30 seconds, and each further time for 30 more, up to 5
-// minutes. The best server of a route is never an outlier, and an ejection counts only while another server can serve.
+// With `passive_check` an outlier is ejected from the pool for 30 seconds, and each further time for 30 more, up to 5
+// minutes. The best server of a pool is never an outlier, and an ejection counts only while another server can serve.
 #pragma once
 
 #include <deque>
@@ -23,12 +23,12 @@
 
 namespace lvs::director {
 
-// Looks up the counters of a service, or of one of its routes or servers (proxy::stats_key()).
+// Looks up the counters of a service, or of one of its routes, pools or servers (proxy::stats_key()).
 using ProxyTotals = std::function<proxy::StatsTable::Total(const std::string& service, std::uint64_t part)>;
 
 class Outliers {
 public:
-    struct Part {            // a route, or one server in a route
+    struct Part {            // a route, or one server in a pool
         proxy::Counts seen;  // the totals at the last update
         std::deque<std::pair<Time, proxy::Counts>> recent;
         std::string fault;  // how it is worse than its neighbours; empty: it is not

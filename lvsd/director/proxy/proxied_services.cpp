@@ -7,27 +7,11 @@
 #include <map>
 
 #include "lvsd/model/late_binding.hpp"
+#include "lvsd/model/pools.hpp"
 #include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::director {
 namespace {
-
-using Servers = std::map<Endpoint, std::size_t>;  // positions in the status and in the configuration
-
-Servers servers_of(const engine::ServiceStatus& status) {
-    Servers out;
-    for (std::size_t i = 0; i < status.config->servers.size(); ++i)
-        out.emplace(status.servers[i].address, i);
-    return out;
-}
-
-// The sorry server, if it can serve.
-const Endpoint* sorry_of(const engine::ServiceStatus& status) {
-    using enum engine::ServerState;
-    for (const auto& server : status.servers)
-        if (server.is_sorry && (server.state == sorry || server.state == standby)) return &server.address;
-    return nullptr;
-}
 
 // Adds the proxy's counters. With late binding, `out` already has the kernel's counters.
 void add_traffic(state::Traffic& out, const proxy::StatsTable::Total& total) {
@@ -47,50 +31,65 @@ state::NamedCounters by_status(const proxy::Counts& counts) {
     return out;
 }
 
-state::HttpRoute shown_route(const model::HttpRoute& route, const proxy::Counts& counts) {
+state::HttpRoute shown_route(const model::VirtualService& config, const model::HttpRoute& route,
+                             const proxy::Counts& counts) {
     const auto& action = route.action;
     state::HttpRoute out;
     out.name = name_of(route);
     out.host = host_patterns(route.match).front();
     out.path = route.match.paths.empty() ? "" : route.match.paths.front();
-    out.action = !action.redirect.empty()   ? "redirect"
-                 : action.respond != 0      ? "respond"
-                 : !action.webroot.empty()  ? "webroot"
-                 : route.match.passes_tls() ? "tls"
-                                            : "http";
-    out.sticky_cookie = action.sticky_cookie;
-    out.servers.assign(route.servers.begin(), route.servers.end());
+    out.action = action_key(action);
+    out.scheduler = config.scheduler;
+    if (const auto* pool = pool_of(config, route)) {
+        out.action = route.match.passes_tls() ? "tls" : "http";
+        out.pool = pool->name;
+        out.scheduler = pool->scheduler;
+        out.servers.assign(pool->servers.begin(), pool->servers.end());
+    }
+    out.sticky_cookie = sticky_cookie(action);
     out.match = route.match;
     out.match.clients.sorted.clear();
-    out.scheduler = route.scheduler;
-    out.secrets = {route.match.headers, route.match.query, action.redirect, action.rewrite};
+    const auto* redirect = std::get_if<model::Redirect>(&action);
+    out.secrets = {route.match.headers, route.match.query, redirect != nullptr ? redirect->url : "",
+                   route.path.rewrite};
     std::ranges::fill(out.match.headers, kHidden);
     std::ranges::fill(out.match.query, kHidden);
-    if (!action.redirect.empty()) out.redirect = kHidden;
-    if (!action.rewrite.empty()) out.rewrite = kHidden;
-    out.strips_prefix = action.strips_prefix;
-    out.respond = action.respond;
+    if (redirect != nullptr) out.redirect = kHidden;
+    if (!route.path.rewrite.empty()) out.rewrite = kHidden;
+    out.strips_prefix = route.path.strips_prefix;
+    out.respond = fixed_status(action);
     out.access = state::access_of(route.rules);
     out.requests = by_status(counts);
     out.duration = counts.duration;
     return out;
 }
 
-// A scheduler that only IPVS has acts as wlc.
-proxy::Scheduling scheduling_of(const model::VirtualService& config, const std::string& name) {
+// A scheduler that only IPVS has acts as wlc. lvsd/config warns of that.
+proxy::Scheduling::Method method_of(const std::string& name) {
     using enum proxy::Scheduling::Method;
-    const auto is_port_flag = [](const std::string& flag) { return flag == "flag-2" || flag.ends_with("-port"); };
-    const auto first = addresses_of(config).at(0);
-    return {.method = name == "rr"                   ? rr
-                      : name == "wrr"                ? wrr
-                      : name == "lc"                 ? lc
-                      : name == "sh" || name == "mh" ? hash
-                                                     : wlc,
-            .hashes_port = std::ranges::any_of(config.scheduler_flags, is_port_flag),
-            .retries = config.retry,
-            .persistence = config.persistence.value_or(Duration{}),
-            .persistence_key = {first.address, std::min(config.persistence_prefix, first.address.max_prefix_length())},
-            .persistence_port = first.port};
+    if (name == "rr") return rr;
+    if (name == "wrr") return wrr;
+    if (name == "lc") return lc;
+    if (name == "fo") return fo;
+    return name == "sh" || name == "mh" ? hash : wlc;
+}
+
+// Without the servers.
+proxy::PoolConfig pool_config(const model::VirtualService& config, const model::Pool& pool) {
+    using enum proxy::Scheduling::Method;
+    const auto& group = pool.group;
+    const auto first = std::get<Endpoint>(config.match);
+    proxy::PoolConfig out;
+    out.id = out.part = proxy::pool_key(pool.name);
+    out.group = group.name;
+    out.queue_timeout = group.queue_timeout.value_or(config.proxy.queue_timeout);
+    auto& how = out.scheduling;
+    how.method = method_of(pool.scheduler);
+    how.persistence = group.persistence.value_or(config.persistence.value_or(Duration{}));
+    how.persistence_zone = group.persistence ? hash_of(group.name) : out.part ^ proxy::stats_key(first);
+    how.persistence_network = {first.address, std::min(config.persistence_prefix, first.address.max_prefix_length())};
+    how.shares_turns = !config.has_routes() || how.persistence != Duration{} || how.method == lc || how.method == wlc;
+    return out;
 }
 
 proxy::Member member_of(const model::RealServer& config, const engine::ServerStatus& status, std::int32_t weight) {
@@ -102,69 +101,74 @@ proxy::Member member_of(const model::RealServer& config, const engine::ServerSta
             .cookie = config.cookie};
 }
 
-// The servers of a route that are ejected, if another one can serve.
-std::set<Endpoint> ejected_from(const engine::ServiceStatus& status, std::size_t index, const Servers& servers,
-                                const Outliers& outliers) {
+// The servers of a pool that are ejected, if another one can serve.
+std::set<Endpoint> ejected_from(const engine::ServiceStatus& status, std::size_t pool, const Outliers& outliers) {
     const auto& config = *status.config;
     if (!config.passive_check) return {};
-    const auto route = proxy::stats_key(name_of(config.routes[index]));
+    const auto key = proxy::pool_key(config.pools[pool].name);
     std::set<Endpoint> out;
     bool has_others = false;
-    for (const auto& address : config.routes[index].servers) {
-        const auto& server = status.servers[servers.at(address)];
-        if (outliers.is_ejected(config.name, proxy::stats_key(route, proxy::stats_key(address))))
-            out.insert(address);
+    for (const auto position : status.pool_servers[pool]) {
+        const auto& server = status.servers[position];
+        if (outliers.is_ejected(config.name, proxy::stats_key(key, proxy::stats_key(server.address))))
+            out.insert(server.address);
         else
-            has_others |= server.effective_weight != 0 && status.uses(index, server);
+            has_others |= server.effective_weight != 0 && status.uses(pool, server);
     }
     return has_others ? out : std::set<Endpoint>();
 }
 
-proxy::Route route_of(const engine::ServiceStatus& status, std::size_t index, const Servers& servers,
-                      const Endpoint* sorry, const std::set<Endpoint>& ejected) {
-    const auto& route = status.config->routes[index];
-    proxy::Route out{
-        route.match,   {}, route.action, route.rules, route.settings, scheduling_of(*status.config, route.scheduler),
-        name_of(route)};
-    out.scheduling.retries = true;
-    out.scheduling.hashes_port = false;
-    out.scheduling.persistence_route = out.key();
-    bool is_served = !takes_servers(route);
-    for (const auto& address : route.servers) {
-        const auto position = servers.at(address);
+std::vector<proxy::Member> pool_members(const engine::ServiceStatus& status, std::size_t pool,
+                                        const Outliers& outliers) {
+    const auto& config = *status.config;
+    const auto ejected = ejected_from(status, pool, outliers);
+    std::vector<proxy::Member> out;
+    bool is_served = false;
+    for (const auto position : status.pool_servers[pool]) {
         const auto& server = status.servers[position];
-        const auto weight = status.uses(index, server) && !ejected.contains(address) ? server.effective_weight : 0;
-        const bool has_sessions =
-            server.has_sessions && !route.action.sticky_cookie.empty() && !server.failed_routes.contains(index);
-        if (weight != 0 || has_sessions)
-            out.servers.push_back(member_of(status.config->servers[position], server, weight));
+        const auto weight =
+            status.uses(pool, server) && !ejected.contains(server.address) ? server.effective_weight : 0;
+        auto& member = out.emplace_back(member_of(config.servers[position], server, weight));
+        member.has_sessions =
+            server.has_sessions && status.sticky_pools.contains(pool) && !server.failed_pools.contains(pool);
         is_served |= weight != 0;
     }
-    if (!is_served && sorry != nullptr)
-        out.servers.push_back({.address = *sorry, .host = status.config->sorry_server->host});
+    if (!config.sorry_server) return out;
+    const auto& sorry = status.servers.at(config.servers.size());
+    const bool can_serve = sorry.state == engine::ServerState::sorry || sorry.state == engine::ServerState::standby;
+    out.push_back(
+        {.address = sorry.address, .weight = can_serve && !is_served ? 1U : 0U, .host = config.sorry_server->host});
     return out;
+}
+
+// After a reload, the number of a route may mean another one. Its waiting requests must not get that one's servers.
+std::uint64_t id_with_secrets(std::uint64_t id, const model::RouteMatch& match) {
+    for (const auto* list : {&match.headers, &match.query})
+        for (const auto& condition : *list)
+            id = mixed(id + hash_of(condition));
+    return id;
 }
 
 void add_routes(proxy::Service& out, const engine::ServiceStatus& status, const Outliers& outliers) {
     const auto& config = *status.config;
     out.mode = config.passes_tls() ? proxy::Mode::tls : proxy::Mode::http;
-    const auto servers = servers_of(status);
-    const auto* sorry = sorry_of(status);
-    for (std::size_t i = 0; i < config.routes.size(); ++i) {
-        const auto& route =
-            out.routes.emplace_back(route_of(status, i, servers, sorry, ejected_from(status, i, servers, outliers)));
-        const auto key = route.key();
-        const auto method = route.scheduling.method;
-        const bool needs_slots =
-            config.persistence || method == proxy::Scheduling::Method::lc || method == proxy::Scheduling::Method::wlc;
-        out.parts.insert(key);
-        for (const auto& server : config.routes[i].servers) {
-            out.parts.insert(proxy::stats_key(key, proxy::stats_key(server)));
-            if (needs_slots) out.deadlines.emplace(proxy::stats_key(server), Time::max());
+    for (std::size_t i = 0; i < config.pools.size(); ++i) {
+        auto& pool = out.pools.emplace_back(pool_config(config, config.pools[i]));
+        pool.servers = pool_members(status, i, outliers);
+        out.parts.insert(pool.part);
+        for (const auto& server : std::span(pool.servers).first(config.pools[i].servers.size())) {
+            const auto key = proxy::stats_key(server.address);
+            out.parts.insert(proxy::stats_key(pool.part, key));
+            if (pool.scheduling.shares_turns || server.limit != 0) out.deadlines.emplace(key, Time::max());
         }
     }
-    for (const auto& server : config.servers)
-        if (server.upper_threshold != 0) out.deadlines.emplace(proxy::stats_key(server.address), Time::max());
+    for (const auto& route : config.routes) {
+        out.routes.push_back({route.match, route.action, route.path, route.rules, route.settings, name_of(route)});
+        out.parts.insert(out.routes.back().key());
+        const auto* to = std::get_if<model::ToPool>(&route.action);
+        if (to != nullptr && route.number != 0 && config.pools[to->pool].name == name_of(route))
+            out.pools[to->pool].id = id_with_secrets(out.pools[to->pool].id, route.match);
+    }
 }
 
 Time deadline_of(const engine::ServerStatus& server) {
@@ -173,53 +177,85 @@ Time deadline_of(const engine::ServerStatus& server) {
 }
 
 // The servers of a service with `forward = "proxy"`.
-void add_servers(proxy::Service& out, const engine::ServiceStatus& status) {
+void set_tcp_servers(proxy::Service& out, const engine::ServiceStatus& status) {
     const auto& config = *status.config;
-    out.mode = proxy::Mode::tcp;
-    auto& route = out.routes.emplace_back();
-    route.scheduling = scheduling_of(config, config.scheduler);
-    route.settings = config.route_settings;
+    auto& members = out.pools.front().servers;
+    members.clear();
+    out.deadlines.clear();
     for (std::size_t i = 0; i < status.servers.size(); ++i) {
         const auto& server = status.servers[i];
         auto& deadline = out.deadlines[proxy::stats_key(server.address)];
         deadline = std::max(deadline, deadline_of(server));
-        if (server.effective_weight == 0) continue;
+        if (server.is_leaving) continue;
         const auto& of = server.is_sorry ? *config.sorry_server : config.servers.at(i);
-        route.servers.emplace_back(member_of(of, server, server.effective_weight)).follows_port = server.follows_port;
+        members.emplace_back(member_of(of, server, server.effective_weight)).follows_port = server.follows_port;
     }
 }
 
-void show_route(const engine::ServiceStatus& status, std::size_t index, const Servers& servers,
-                const ProxyTotals& total_of, const Outliers& outliers, state::Service& out) {
+void add_tcp_pool(proxy::Service& out, const engine::ServiceStatus& status) {
     const auto& config = *status.config;
-    const auto& route = config.routes[index];
-    const auto key = proxy::stats_key(name_of(route));
-    const auto total = total_of(config.name, key);
-    auto& shown = out.routes.emplace_back(shown_route(route, total));
-    shown.responses = outliers.responses(config.name, key, total, true);
-    if (status.is_leaving) return;
-    const auto ejected = ejected_from(status, index, servers, outliers);
-    for (const auto& address : route.servers) {
-        const auto& server = status.servers[servers.at(address)];
-        const bool is_ejected = ejected.contains(address);
-        if (server.effective_weight != 0 && (is_ejected || !status.uses(index, server)))
-            shown.standby.push_back(address);
-        const auto part = proxy::stats_key(key, proxy::stats_key(address));
-        const auto counts = total.duration.count() == 0 ? proxy::StatsTable::Total() : total_of(config.name, part);
-        const auto fault = server.failed_routes.find(index);
-        const bool is_down = server.state == engine::ServerState::up && fault != server.failed_routes.end() &&
+    const auto is_port_flag = [](const std::string& flag) { return flag == "flag-2" || flag.ends_with("-port"); };
+    out.mode = proxy::Mode::tcp;
+    out.routes.emplace_back().settings = config.route_settings;
+    auto& pool = out.pools.emplace_back(pool_config(config, {.group = config.group, .scheduler = config.scheduler}));
+    pool.scheduling.hashes_port = std::ranges::any_of(config.scheduler_flags, is_port_flag);
+    pool.scheduling.retries = config.retry;
+    out.parts.insert(pool.part);
+    set_tcp_servers(out, status);
+}
+
+bool is_for_workers(const engine::ServiceStatus& status) {
+    const auto& config = *status.config;
+    if (!config.is_proxied() || (status.is_leaving && config.has_routes())) return false;
+    return std::holds_alternative<Endpoint>(config.match) && config.protocol == model::Protocol::tcp;
+}
+
+bool awaits_first_server(const engine::ServiceStatus& status) {
+    const auto has = [&status](engine::ServerState state) {
+        return std::ranges::find(status.servers, state, &engine::ServerStatus::state) != status.servers.end();
+    };
+    return !has(engine::ServerState::up) && has(engine::ServerState::starting);
+}
+
+void show_queue(const std::string& pool, bool has_limit, const proxy::StatsTable::Total& total, state::Service& out) {
+    if (!has_limit && total.flow.opened == 0) return;
+    out.queues.push_back(
+        {pool, total.active, total.flow.opened, total.responses[proxy::kRejected], total.responses[proxy::kAbandoned]});
+}
+
+// Returns the servers that get requests only from other pools.
+std::vector<Endpoint> show_pool(const engine::ServiceStatus& status, std::size_t pool, const ProxyTotals& total_of,
+                                const Outliers& outliers, state::Service& out) {
+    const auto& config = *status.config;
+    const auto& name = config.pools[pool].name;
+    const auto key = proxy::pool_key(name);
+    const auto ejected = ejected_from(status, pool, outliers);
+    std::vector<Endpoint> standby;
+    bool has_limit = false;
+    for (const auto position : status.pool_servers[pool]) {
+        const auto& server = status.servers[position];
+        has_limit |= config.servers[position].upper_threshold != 0;
+        const bool is_ejected = ejected.contains(server.address);
+        if (server.effective_weight != 0 && (is_ejected || !status.uses(pool, server)))
+            standby.push_back(server.address);
+        const auto part = proxy::stats_key(key, proxy::stats_key(server.address));
+        const auto counts = total_of(config.name, part);
+        const auto fault = server.failed_pools.find(pool);
+        const bool is_down = server.state == engine::ServerState::up && fault != server.failed_pools.end() &&
                              fault->second.health == model::Health::down;
         if (counts.duration.count() == 0 && !is_down) continue;
         const auto* outlier = outliers.find(config.name, part);
-        auto& own = out.servers.at(servers.at(address));
-        const auto& added = own.routes.emplace_back(state::ServerInRoute{
-            shown.name, outliers.responses(config.name, part, counts, false), is_down ? fault->second.reason : "",
+        auto& own = out.servers.at(position);
+        const auto& added = own.pools.emplace_back(state::ServerInPool{
+            name, outliers.responses(config.name, part, counts, false), is_down ? fault->second.reason : "",
             outlier != nullptr ? outlier->fault : "", is_ejected, by_status(counts), counts.duration});
         own.responses.add(added.responses);
         if (!added.outlier.empty())
-            own.reason += fmt::format("; {} route {}: {}", is_ejected ? "ejected from" : "an outlier in", shown.name,
-                                      added.outlier);
+            own.reason +=
+                fmt::format("; {} pool {}: {}", is_ejected ? "ejected from" : "an outlier in", name, added.outlier);
     }
+    show_queue(name, has_limit, total_of(config.name, key), out);
+    return standby;
 }
 
 }  // namespace
@@ -229,18 +265,14 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
     std::vector<proxy::Service> out;
     for (const auto* status : engine.service_list()) {
         const auto& config = *status->config;
-        if (!config.is_proxied() || (status->is_leaving && config.has_routes())) continue;
-        if (!std::holds_alternative<Endpoint>(config.match) || config.protocol != model::Protocol::tcp) continue;
+        if (!is_for_workers(*status)) continue;
         auto& service = out.emplace_back();
         service.name = config.name;
         for (const auto& key : status->keys)
             service.addresses.push_back(std::get<ipvs::AddressKey>(key).address);
         service.is_leaving = status->is_leaving;
         service.drain_timeout = engine::outlives_removal(config) ? config.drain_timeout : Duration{};
-        const auto has = [status](engine::ServerState state) {
-            return std::ranges::count(status->servers, state, &engine::ServerStatus::state) != 0;
-        };
-        service.is_starting = has(engine::ServerState::starting) && !has(engine::ServerState::up);
+        service.is_starting = awaits_first_server(*status);
         service.binds_late = status->late == engine::Late::open;
         service.settings = config.proxy;
         // A client can make the module hand its connection to lvsd-proxy. That must not change the address that the
@@ -250,8 +282,32 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
             service.parts.insert(proxy::stats_key(server.address));
         service.is_encrypted = config.ends_tls();
         service.tls = {config.tls, certificates.texts(config)};
-        config.has_routes() ? add_routes(service, *status, outliers) : add_servers(service, *status);
+        config.has_routes() ? add_routes(service, *status, outliers) : add_tcp_pool(service, *status);
     }
+    return out;
+}
+
+std::optional<proxy::PoolChanges> update_pools(std::vector<proxy::Service>& services,
+                                               const std::vector<engine::ChangedPools>& changed,
+                                               const Outliers& outliers) {
+    proxy::PoolChanges out;
+    std::size_t next = 0;
+    for (const auto& [status, pools] : changed) {
+        if (!is_for_workers(*status)) continue;
+        const auto position = next++;
+        auto& service = services.at(position);
+        if (service.name != status->config->name || service.binds_late != (status->late == engine::Late::open))
+            return std::nullopt;
+        if (pools.empty()) continue;
+        if (service.is_starting != awaits_first_server(*status)) return std::nullopt;
+        if (service.mode == proxy::Mode::tcp)
+            set_tcp_servers(service, *status);
+        else
+            for (const auto pool : pools)
+                service.pools.at(pool).servers = pool_members(*status, pool, outliers);
+        out.emplace(position, pools);
+    }
+    if (next < services.size() && services[next].is_leaving) return std::nullopt;  // it has drained
     return out;
 }
 
@@ -269,12 +325,24 @@ void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_o
     }
     for (std::size_t i = 0; i < config.servers.size() && !config.has_routes(); ++i)
         out.servers.at(i).upper_threshold = config.servers[i].upper_threshold;
-    if (!config.has_routes()) return;
+    if (!config.has_routes()) {
+        const auto has_limit = [](const model::RealServer& server) { return server.upper_threshold != 0; };
+        return show_queue(config.group.name, std::ranges::any_of(config.servers, has_limit),
+                          total_of(config.name, proxy::pool_key("")), out);
+    }
     out.merges_slashes = config.proxy.merges_slashes;
     out.trusted_proxies = config.proxy.trusted_proxies.written;
-    const auto servers = servers_of(status);
-    for (std::size_t i = 0; i < config.routes.size(); ++i)
-        show_route(status, i, servers, total_of, outliers, out);
+    std::vector<std::vector<Endpoint>> standby(config.pools.size());
+    for (std::size_t i = 0; i < status.pools.size(); ++i)
+        standby[i] = show_pool(status, i, total_of, outliers, out);
+    out.routes.reserve(config.routes.size());
+    for (const auto& route : config.routes) {
+        const auto key = proxy::stats_key(name_of(route));
+        const auto total = total_of(config.name, key);
+        auto& shown = out.routes.emplace_back(shown_route(config, route, total));
+        shown.responses = outliers.responses(config.name, key, total, true);
+        if (const auto* to = std::get_if<model::ToPool>(&route.action)) shown.standby = standby[to->pool];
+    }
 }
 
 engine::LateBindingSupport LateBinding::support(Family family) const {

@@ -17,6 +17,12 @@ namespace lvs::director {
                                                            const CertificateFiles& certificates,
                                                            const Outliers& outliers = {});
 
+// Updates the changed pools in `services`, a result of proxied_services() for the same configuration. The work does not
+// depend on the number of other pools. Absent: more than servers has changed, so make the list anew.
+[[nodiscard]] std::optional<proxy::PoolChanges> update_pools(std::vector<proxy::Service>& services,
+                                                             const std::vector<engine::ChangedPools>& changed,
+                                                             const Outliers& outliers = {});
+
 // Fills in the routes and the traffic of such a service.
 void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_of, state::Service& out,
                  const Outliers& outliers = {});

@@ -78,7 +78,7 @@ proxy::Service challenge_service(const model::Config& config) {
     }
     for (const auto& host : hosts)
         out.routes.push_back({.match = {host.empty() ? std::vector<std::string>() : std::vector{host}},
-                              .action = {.redirect = "https"}});
+                              .action = model::Redirect{"https"}});
     return out;
 }
 

@@ -319,7 +319,7 @@ void refuse_stats(Proxy& proxy, const File& file) {
     proxy.late_rules.insert(proxy.late_rules.begin(), Rule{.kind = Rule::Kind::answer,
                                                            .source = proxy.head,
                                                            .condition = {Term{Literal{test}}},
-                                                           .answer = {.respond = 404}});
+                                                           .answer = model::Respond{404}});
 }
 
 void read_proxy(std::span<const Statement> lines, std::map<std::string, Proxy>& defaults, File& file) {

@@ -189,7 +189,7 @@ private:
                                    : frontend_.is_backend             ? &frontend_
                                                                       : nullptr;
             walk.has_ended = walk.outcome.backend == nullptr || walk.outcome.backend->is_disabled;
-            if (walk.has_ended) answer(walk, {.answer = {.respond = 503}});
+            if (walk.has_ended) answer(walk, {.answer = model::Respond{503}});
         }
         walk.stage = static_cast<Walk::Stage>(std::to_underlying(walk.stage) + 1);
         walk.rule = walk.term = 0;
@@ -232,7 +232,7 @@ private:
     // Whether an inexact test admits nobody. A test that counts as false can only widen a refusal that negates it. A similar
     // test may choose a backend if all of them serve everybody.
     bool is_safe(const Literal& literal, const Rule& rule, bool counts_as_false) const {
-        return counts_as_false ? literal.is_negated && rule.answer.respond >= 400
+        return counts_as_false ? literal.is_negated && fixed_status(rule.answer) >= 400
                                : rule.kind == Rule::Kind::use_backend && has_open_backends_;
     }
 
@@ -280,8 +280,8 @@ private:
     // literals that these keys replace.
     std::optional<model::Rules> as_keys(const Walk& walk, const Rule& rule, Term& term) const {
         auto rules = walk.outcome.route.rules;
-        const auto& action = rule.answer;
-        if (rule.kind != Rule::Kind::answer || action.respond < 400) return std::nullopt;
+        const auto* action = std::get_if<model::Respond>(&rule.answer);
+        if (rule.kind != Rule::Kind::answer || action == nullptr || action->status < 400) return std::nullopt;
         const auto counter = std::ranges::find_if(
             term, [](const Literal& each) { return each.test.kind == Kind::request_rate && !each.is_negated; });
         const auto is_exception = [](const Literal& each) { return is_about_clients(each) && each.is_negated; };
@@ -295,7 +295,7 @@ private:
             if (walk.tracks.empty() && !counter->test.counter.empty())
                 term = {{Test{.kind = Kind::never}}};  // nothing counts these requests
             if (!limit || !rules.rate_limit.rate.empty()) return std::nullopt;
-            if (action.respond != 429) doubt(rule, "lvsd refuses a client above its rate with status 429", true);
+            if (action->status != 429) doubt(rule, "lvsd refuses a client above its rate with status 429", true);
             if (limit->by != "client" && limit->by != "path" && lower(limit->by) != "header host")
                 doubt(rule,
                       "lvsd counts by the whole first value, so a client that adds another one escapes the limit");
@@ -304,11 +304,11 @@ private:
             scope_.note(rule.source->place, "lvsd does not count the requests that it refuses");
             rules.rate_limit = *limit;
             rules.rate_limit.except = excepted;
-            if (!action.body.empty() && !action.body.starts_with('/'))
-                rules.error_pages.push_back("429: " + action.body);
+            if (!action->body.empty() && !action->body.starts_with('/'))
+                rules.error_pages.push_back("429: " + action->body);
             term.erase(counter);
         } else if (const auto clients = std::ranges::find_if(term, is_about_clients);
-                   action.respond != 403 || !action.body.empty() || !rule.answer_headers.empty() ||
+                   action->status != 403 || !action->body.empty() || !rule.answer_headers.empty() ||
                    clients == term.end() || (excepted.is_given() && rules.allow.is_given())) {
             return std::nullopt;
         } else if (excepted.is_given()) {
@@ -379,12 +379,13 @@ private:
 
     void answer(Walk& walk, const Rule& rule) const {
         auto& route = walk.outcome.route;
-        const auto rewrite = std::exchange(route.action, rule.answer).rewrite;
-        route.action.redirect = filled(route.action.redirect, walk);
-        if (route.action.redirect.contains("${path}"))
-            route.action.rewrite = rewrite;
-        else
+        route.action = rule.answer;
+        auto* redirect = std::get_if<model::Redirect>(&route.action);
+        if (redirect != nullptr) redirect->url = filled(redirect->url, walk);
+        if (redirect == nullptr || !redirect->url.contains("${path}")) {
+            route.path = {};
             walk.rewrite = nullptr;
+        }
         route.rules.request = route.rules.response = {};
         for (const auto& line : rule.answer_headers)
             route.rules.response.set.push_back(filled(line, walk));
@@ -403,7 +404,7 @@ private:
             if (walk.outcome.backend == nullptr && !rule.source->peek().contains('%'))
                 doubt(rule, "this file lacks the backend");
             if (walk.outcome.backend != nullptr && walk.outcome.backend->is_disabled)
-                answer(walk, {.answer = {.respond = 503}});
+                answer(walk, {.answer = model::Respond{503}});
         } else if (rule.kind == Rule::Kind::track) {
             walk.tracks.emplace(rule.name, &rule);
         } else if (rule.kind == Rule::Kind::set_variable) {
@@ -416,7 +417,7 @@ private:
             if (walk.rewrite != nullptr)
                 return doubt(rule, "a route of lvsd rewrites a path only once, so this rule is left out");
             walk.rewrite = &rule;
-            route.action.rewrite = filled(rule.value, walk);
+            route.path.rewrite = filled(rule.value, walk);
         } else if (rule.kind != Rule::Kind::accept) {
             const bool is_response = walk.is_at_response();
             if (lower(rule.name) == "upgrade" ||
@@ -447,7 +448,7 @@ bool may_overlap(const Outcome& a, const Outcome& b) {
 // A route is needless if its requests would fall through to a route that does the same.
 void remove_needless(std::vector<Outcome>& routes) {
     const auto is_alike = [](Outcome a, Outcome b) {
-        const bool has_same_groups = a.route.action.rewrite.empty() || a.route.match.regex == b.route.match.regex;
+        const bool has_same_groups = a.route.path.rewrite.empty() || a.route.match.regex == b.route.match.regex;
         a.route.match = b.route.match = {};
         return has_same_groups && a.route == b.route && a.backend == b.backend;
     };

@@ -66,7 +66,7 @@ private:
 
     bool answer(std::uint16_t status, std::size_t next) {
         rule_.kind = Rule::Kind::answer;
-        rule_.answer.respond = status;
+        rule_.answer = model::Respond{status};
         next_ = next;
         return true;
     }
@@ -157,24 +157,25 @@ private:
         if (!target || !is_among(kind, "location prefix scheme")) return false;
         std::string query = "${query}";
         rule_.kind = Rule::Kind::answer;
+        auto& redirect = rule_.answer.emplace<model::Redirect>();
         for (next_ = at + 2; is_among(line_.peek(next_), "code drop-query append-slash"); ++next_) {
             if (line_.peek(next_) == "append-slash") return false;
             if (line_.peek(next_) == "drop-query")
                 query.clear();
             else
-                rule_.answer.redirect_status =
-                    static_cast<std::uint16_t>(parse_number(line_.peek(++next_)).value_or(0) % 1000);
+                redirect.status = static_cast<std::uint16_t>(parse_number(line_.peek(++next_)).value_or(0) % 1000);
         }
-        if (rule_.answer.redirect_status == 302) rule_.answer.redirect_status = 0;
-        rule_.answer.redirect = kind == "location" ? *target
-                                : kind == "scheme" ? *target + "://${authority}${path}" + query
-                                                   : (*target == "/" ? "" : *target) + "${path}" + query;
+        if (redirect.status == 302) redirect.status = 0;
+        redirect.url = kind == "location" ? *target
+                       : kind == "scheme" ? *target + "://${authority}${path}" + query
+                                          : (*target == "/" ? "" : *target) + "${path}" + query;
         return true;
     }
 
     // The arguments of deny and return.
     bool read_answer(std::uint16_t status) {
         answer(status, 2);
+        auto& respond = std::get<model::Respond>(rule_.answer);
         for (; next_ < line_.size() && !is_among(line_.peek(next_), "if unless"); next_ += 2) {
             const auto &word = line_.peek(next_), &value = line_.peek(next_ + 1);
             const auto header = word == "hdr" ? read_format(line_.peek(next_ + 2), file_) : std::nullopt;
@@ -183,9 +184,9 @@ private:
                                    : std::vector<SourceFile>();
             if (const auto number = parse_number(value);
                 is_among(word, "status deny_status") && number && *number >= 200 && *number < 600)
-                rule_.answer.respond = static_cast<std::uint16_t>(*number);
+                respond.status = static_cast<std::uint16_t>(*number);
             else if (word == "string" || (word == "lf-string" && !value.contains('%')) || files.size() == 1)
-                rule_.answer.body = files.empty() ? value : files.front().text;
+                respond.body = files.empty() ? value : files.front().text;
             else if (word == "content-type" && value != "text/plain")
                 rule_.answer_headers.push_back("Content-Type: " + value);
             else if (header)

@@ -8,6 +8,7 @@
 
 #include "lvsd/import/formats.hpp"
 #include "lvsd/import/haproxy/haproxy.hpp"
+#include "lvsd/model/pools.hpp"
 #include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::import_from::haproxy {
@@ -69,10 +70,17 @@ bool is_below_wildcard(const Bind& bind, const File& file) {
     });
 }
 
+// By backend and port. The port is 0, unless a server takes that of the `bind`.
+using GroupNames = std::map<std::pair<const Proxy*, std::uint16_t>, std::string>;
+
 class ServiceMaker {
 public:
-    ServiceMaker(const Proxy& frontend, const Bind& bind, const File& file, const std::string& name)
-        : frontend_(frontend), bind_(bind), file_(file), scope_(file.draft, {"virtual_service." + name, ""}) {
+    ServiceMaker(const Proxy& frontend, const Bind& bind, const File& file, const std::string& name, GroupNames& groups)
+        : frontend_(frontend),
+          bind_(bind),
+          file_(file),
+          groups_(groups),
+          scope_(file.draft, {"virtual_service." + name, ""}) {
         out_.name = name;
     }
 
@@ -87,7 +95,7 @@ public:
         for (const auto& each : outcomes)
             if (each.backend != nullptr && !each.backend->servers.empty()) backends_.insert(each.backend);
         const auto answers = [](const Outcome& each) {
-            return each.backend == nullptr && each.route.action.respond != 503;
+            return each.backend == nullptr && fixed_status(each.route.action) != 503;
         };
         if (backends_.empty() && (frontend_.is_for_operators || std::ranges::none_of(outcomes, answers))) {
             scope_.note(bind_.source->place, fmt::format("`{}` has no servers, and is left out", frontend_.name));
@@ -127,6 +135,8 @@ private:
         out_.forward = model::Forward::proxy;
         out_.scheduler = backend.scheduler;
         out_.retry = backend.retries;
+        out_.group = group_of(backend);
+        out_.persistence = out_.group.persistence;
         out_.route_settings.tls = tls_of(backend);
         if (backend.hash_by != "client") warn(backend, "without HTTP, lvsd hashes the address of the client");
         if (!bind_.alpn.empty()) warn(frontend_, "without HTTP, lvsd offers no protocol by ALPN");
@@ -136,19 +146,19 @@ private:
 
     void make_passed(std::vector<Outcome>& outcomes) {
         out_.late_binding = model::LateBindingMode::off;  // the servers go on seeing the director's address
-        out_.scheduler = model::HttpRoute().scheduler;
+        out_.scheduler = model::Pool().scheduler;
         for (auto& [set, route, backend] : outcomes) {
             if (!route.match.passes_tls()) route.match.snis = {"*"};
             if (backend == nullptr && &route == &outcomes.back().route) continue;
-            route.action = {};
-            if (backend != nullptr) add_backend(route, *backend);
-            out_.routes.push_back(std::move(route));
+            route.action = model::ToPool{};
+            route.path = {};
+            add(std::move(route), backend);
         }
     }
 
     void make_http(std::vector<Outcome>& outcomes) {
         auto& proxy = out_.proxy;
-        out_.scheduler = model::HttpRoute().scheduler;
+        out_.scheduler = model::Pool().scheduler;
         proxy.x_forwarded = false;
         proxy.header_timeout =
             within_limits(timeout_of(frontend_, {"http-request", "client"}).value_or(proxy.header_timeout));
@@ -166,14 +176,13 @@ private:
             {}, "unlike HAProxy, lvsd normalises a path before it compares it: //a/../%61dmin is /admin");
         for (auto& [set, route, backend] : outcomes) {
             if (backend != nullptr) {
-                add_backend(route, *backend);
                 add_pages(backend->error_files, frontend_.error_files, route.rules);
-                route.action.sticky_cookie = backend->cookie;
+                route.action = model::ToPool{.sticky_cookie = backend->cookie};
                 route.settings = {speaks_http2(*backend) ? model::ServerProtocol::http2 : model::ServerProtocol::http1,
                                   within_limits(timeout_of(*backend, {"server"})), 0, backend->hash_by,
                                   tls_of(*backend)};
             }
-            out_.routes.push_back(std::move(route));
+            add(std::move(route), backend);
         }
         lift_common_keys();
     }
@@ -227,17 +236,35 @@ private:
         return backend.servers.empty() ? model::ServerTls{} : of_server(backend.servers.front());
     }
 
-    void add_backend(model::HttpRoute& route, const Proxy& backend) {
-        route.name = Draft::valid_name(backend.name);
-        for (int number = 2; !route_names_.insert(route.name).second; ++number)
-            route.name = fmt::format("{}-{}", Draft::valid_name(backend.name), number);
-        route.scheduler = backend.scheduler;
-        route.servers = add_servers(backend);
+    model::ServerGroup group_of(const Proxy& backend) {
+        const auto lacks_port = [](const Server& each) { return each.server.address.port == 0; };
+        const auto port =
+            std::ranges::any_of(backend.servers, lacks_port) ? bind_.addresses.front().port : std::uint16_t{0};
+        auto& name = groups_[{&backend, port}];
+        if (name.empty()) name = file_.draft.name("server_group", backend.name);
+        model::ServerGroup out{name};
+        if (backend.sticks_to_client)
+            out.persistence = std::chrono::ceil<seconds>(std::clamp<Duration>(
+                backend.table.expire == Duration{} ? days(31) : backend.table.expire, seconds(1), days(31)));
+        return out;
+    }
+
+    void add(model::HttpRoute route, const Proxy* backend) {
+        model::Pool pool;
+        if (backend != nullptr) {
+            route.name = Draft::valid_name(backend->name);
+            for (int number = 2; !route_names_.insert(route.name).second; ++number)
+                route.name = fmt::format("{}-{}", Draft::valid_name(backend->name), number);
+            pool.group = group_of(*backend);
+            pool.scheduler = backend->scheduler;
+            pool.servers = add_servers(*backend);
+        }
+        add_route(out_, {std::move(route), std::move(pool)});
     }
 
     // Without `option allbackups`, HAProxy uses only the first backup that is up.
-    std::vector<model::RouteServer> add_servers(const Proxy& backend) {
-        std::vector<model::RouteServer> out;
+    std::vector<model::PoolServer> add_servers(const Proxy& backend) {
+        std::vector<model::PoolServer> out;
         const bool has_ports = !common(bind_.addresses, [](const Endpoint& each) { return each.port; });
         int backups = 0;
         for (const auto& each : backend.servers) {
@@ -255,7 +282,7 @@ private:
             const auto is_same = [&server](const auto& host, const Endpoint& at) {
                 return host == server.host && at == server.address;
             };
-            if (std::ranges::any_of(out, [&](const model::RouteServer& other) { return is_same(other.host, other); })) {
+            if (std::ranges::any_of(out, [&](const model::PoolServer& other) { return is_same(other.host, other); })) {
                 scope_.note(each.source->place, "a server that is listed twice counts once");
                 continue;
             }
@@ -285,15 +312,15 @@ private:
 
     void settle_checks() {
         const bool is_shared = common(out_.servers, [](const auto& each) { return each.checks; }).has_value();
-        for (auto& route : out_.routes) {
-            const auto own = common(route.servers, [](const model::RouteServer& each) { return *each.checks; });
-            for (auto& each : route.servers)
+        for (auto& pool : out_.pools) {
+            const auto own = common(pool.servers, [](const model::PoolServer& each) { return *each.checks; });
+            for (auto& each : pool.servers)
                 for (const auto& whole : out_.servers)
                     if (whole.host == each.host && whole.address == each.endpoint() && whole.checks == each.checks)
                         each.checks.reset();
             if (!is_shared ||
-                std::ranges::any_of(route.servers, [](const auto& each) { return each.checks.has_value(); }))
-                route.checks = own;
+                std::ranges::any_of(pool.servers, [](const auto& each) { return each.checks.has_value(); }))
+                pool.checks = own;
         }
     }
 
@@ -310,9 +337,6 @@ private:
                                          timeout_of(*backend, {"server"}).value_or(days(2)));
             stream = std::max(stream, timeout_of(*backend, {"tunnel"}).value_or(either));
             proxy.transparent |= backend->is_transparent;
-            if (backend->sticks_to_client)
-                out_.persistence = std::chrono::ceil<seconds>(std::clamp<Duration>(
-                    backend->table.expire == Duration{} ? days(31) : backend->table.expire, seconds(1), days(31)));
             if (backend->is_http != reads_http) unsafe(*backend, "its mode differs from that of the other backends");
             const auto accepts = [](const Rule& each) { return each.kind == Rule::Kind::accept; };
             if (backend != &frontend_ && !std::ranges::all_of(backend->content_rules, accepts))
@@ -328,7 +352,7 @@ private:
             unsafe(frontend_,
                    "in a service of lvsd, all servers get the same version of the PROXY protocol, or none does");
         if (!protocols.empty()) proxy.proxy_protocol = *protocols.begin();
-        if (out_.persistence && out_.family == Family::ipv6) out_.persistence_prefix = 128;
+        if (out_.family == Family::ipv6) out_.persistence_prefix = 128;
         if (std::ranges::any_of(out_.servers, [](const auto& each) { return !each.host.empty(); }))
             scope_.note({}, "each address of a host name is a server");
         if (backends_.empty()) return;
@@ -341,11 +365,31 @@ private:
     const Proxy& frontend_;
     const Bind& bind_;
     const File& file_;
+    GroupNames& groups_;
     Scope scope_;
     model::VirtualService out_;
     std::set<const Proxy*> backends_;  // they point into one list, so their order is that of the file
     std::set<std::string> route_names_;
 };
+
+// A backend with one user needs no [server_group], unless its persistence must not reach the other pools of the service.
+void inline_groups(std::span<model::VirtualService> services) {
+    std::map<std::string, int> users;
+    for (const auto& service : services) {
+        ++users[service.group.name];
+        for (const auto& pool : service.pools)
+            ++users[pool.group.name];
+    }
+    for (auto& service : services) {
+        if (users[service.group.name] == 1) service.group = {};
+        for (auto& pool : service.pools) {
+            if (users[pool.group.name] != 1 || (pool.group.persistence && service.pools.size() > 1)) continue;
+            service.persistence = pool.group.persistence;
+            pool.group = {};
+        }
+        merge_pools(service);
+    }
+}
 
 bool reads_port(const Proxy& proxy) {
     for (const auto* rules : {&proxy.connection_rules, &proxy.session_rules, &proxy.content_rules, &proxy.request_rules,
@@ -402,6 +446,7 @@ std::vector<Statement> import_haproxy(const SourceFile& source, const Options& o
     read_proxies(statements, file);
     const auto earlier = draft.config.services.size();
     const bool splits_ports = std::ranges::any_of(file.proxies, haproxy::reads_port);
+    haproxy::GroupNames groups;
     for (const auto& frontend : file.proxies) {
         if (frontend.is_disabled)
             draft.note(frontend.head->place, {}, fmt::format("`{}` is disabled, and is left out", frontend.name));
@@ -410,10 +455,11 @@ std::vector<Statement> import_haproxy(const SourceFile& source, const Options& o
         for (const auto& bind : binds) {
             const auto port = binds.size() > 1 ? fmt::format("-{}", bind.addresses.front().port) : "";
             const auto name = draft.name("virtual_service", frontend.name + port);
-            if (auto service = haproxy::ServiceMaker(frontend, bind, file, name).make())
+            if (auto service = haproxy::ServiceMaker(frontend, bind, file, name, groups).make())
                 draft.config.services.push_back(*std::move(service));
         }
     }
+    haproxy::inline_groups(std::span(draft.config.services).subspan(earlier));
     haproxy::import_mail(file, std::span(draft.config.services).subspan(earlier));
     return statements;
 }

@@ -155,8 +155,8 @@ void Stream::on_no_server(std::string_view reason) {
 }
 
 std::string Stream::file() const {
-    const auto& webroot = route().action.webroot;
-    return webroot.empty() ? "" : webroot + std::string(head_->path());
+    const auto* webroot = std::get_if<model::Webroot>(&route().action);
+    return webroot == nullptr ? "" : webroot->directory + std::string(head_->path());
 }
 
 void Stream::on_file(const std::string* text) {
@@ -314,10 +314,9 @@ void Stream::respond(int status, std::string_view type, std::string_view text) {
     send_own(head, text);
 }
 
-void Stream::answer(int status, std::string_view location) {
+void Stream::answer(int status, std::string_view location, std::string body) {
     http::Head head;
     head.status = status;
-    auto body = route().action.body;
     if (!body.empty())
         head.fields.add_valid({"Content-Type", "text/plain"});
     else if (status >= 400 || !location.empty())

@@ -89,6 +89,7 @@ public:
     [[nodiscard]] const Side& client() const { return client_; }
     [[nodiscard]] ServiceConfig& config() const { return *config_; }
     [[nodiscard]] ServiceConfig::PreparedRoute& route() const { return config_->routes[*route_]; }
+    [[nodiscard]] Pool& pool() const { return *route().pool; }  // only if it has needed a server
     [[nodiscard]] bool is_tunnel() const { return is_tunnel_; }
     [[nodiscard]] bool expects_request() const { return request_ == Phase::body; }  // more Data may come
     // Both messages have ended, but the last bytes of an upload or of a tunnel still wait in a codec.
@@ -109,13 +110,12 @@ private:
 
     [[nodiscard]] bool has_ended() const { return request_ == Phase::done && response_ == Phase::done; }
     // stream_route.cpp
+    class Router;
     void begin();
     void find_client();
-    [[nodiscard]] std::optional<std::size_t> find_route();
     [[nodiscard]] bool passes(const model::Rules& rules, const std::optional<Limit>& limit);
     [[nodiscard]] std::optional<std::uint64_t> key_of(const model::RequestKey& key) const;
     [[nodiscard]] Variables variables() const;
-    void rewrite_path(std::size_t matched);
     void rewrite_request();
     void rewrite_response(http::Head& head) const;
 
@@ -133,7 +133,7 @@ private:
     [[nodiscard]] std::string describe(http::Head& head) const;
     void respond(int status);  // with the error page
     void respond(int status, std::string_view type, std::string_view text);
-    void answer(int status, std::string_view location);  // for `respond` and `redirect`
+    void answer(int status, std::string_view location, std::string body);  // for `respond` and `redirect`
     void send_own(http::Head& head, std::string_view body);
     [[nodiscard]] Duration timeout() const;
 

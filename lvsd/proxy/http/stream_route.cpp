@@ -7,9 +7,9 @@
 #include <algorithm>
 #include <array>
 
-#include "lvsd/base/path.hpp"
 #include "lvsd/proxy/client_limits.hpp"
 #include "lvsd/proxy/http/stream.hpp"
+#include "lvsd/proxy/routing.hpp"
 
 namespace lvs::proxy {
 namespace {
@@ -20,37 +20,142 @@ bool is_idempotent(std::string_view method) {
     return std::ranges::find(kMethods, method) != kMethods.end();
 }
 
-// Whether the operator has made this route to keep requests from the servers.
-bool blocks(const Route& route) {
-    return route.action.respond >= 400 || (route.action.takes_servers() && route.servers.empty());
+std::string_view refusal_text(Refusal refusal) {
+    switch (refusal) {
+        case Refusal::ambiguous_path:
+            return "servers could read the path in different ways";
+        case Refusal::too_costly:
+            return "a regular expression of a route was too costly";
+        case Refusal::rival_route:
+            return "servers could take the path for that of another route";
+        case Refusal::no_route:
+            break;
+    }
+    return {};
 }
 
 }  // namespace
 
+// The RouteJudge of a real request, and the actions of routes.
+class Stream::Router {
+public:
+    explicit Router(Stream& stream) : stream_(stream), config_(*stream.config_), head_(*stream.head_) {}
+
+    void on_new_path(std::string_view /*path*/) { stream_.written_target_ = head_.target; }
+    void on_route(std::optional<std::uint32_t> route) {
+        stream_.route_ = route;
+        if (route) stream_.access_.route = stream_.route().part;
+    }
+    void on_reading(std::string_view /*path*/, std::optional<std::uint32_t> /*route*/) {}
+    void refuse(Refusal why) {
+        stream_.access_.reason = refusal_text(why);
+        stream_.respond(status_of(why));
+    }
+    bool passes_service() { return stream_.passes(config_.settings.rules, config_.limit); }
+    bool passes(std::uint32_t route) {
+        return stream_.passes(config_.routes[route].rules, config_.routes[route].limit);
+    }
+    bool takes_servers(std::uint32_t route) const {
+        return std::holds_alternative<model::ToPool>(config_.routes[route].action);
+    }
+    bool blocks(std::uint32_t route) const {
+        if (!takes_servers(route)) return fixed_status(config_.routes[route].action) >= 400;
+        return std::ranges::none_of(config_.routes[route].pool->config().servers, &Member::is_in_use);
+    }
+
+    void run_action(std::size_t matched) {
+        matched_ = matched;
+        std::visit([this](const auto& action) { this->act(action); }, stream_.route().action);
+    }
+
+private:
+    void act(const model::ToPool& action) {
+        const auto& route = stream_.route();
+        if ((route.rewrite && !rewrite_path()) || !accepts_length()) return;
+        if (!action.sticky_cookie.empty())
+            stream_.sticky_ = route.pool->server_of(http::cookie_of(head_.fields, action.sticky_cookie));
+        if (route.pool->config().scheduling.method == Scheduling::Method::hash)
+            stream_.hash_ = stream_.key_of(route.hash_by);
+        stream_.is_idempotent_ = !head_.has_body && is_idempotent(head_.method);
+        const auto is_expect = [](const http::Field& field) { return http::is_same(field.name, "expect"); };
+        stream_.awaits_continue_ = head_.has_body && std::ranges::any_of(head_.fields.all(), is_expect);
+        stream_.rewrite_request();
+    }
+
+    // It sees the new path, and the groups of the former one.
+    void act(const model::Redirect& action) {
+        const auto groups = config_.route_table.groups(*stream_.route_, head_.path());
+        const auto target = new_target(groups);
+        if (!target) return;
+        const auto& url = stream_.route().location;
+        if (head_.host.empty() && (url.has(model::Variable::host) || url.has(model::Variable::authority)))
+            return stream_.respond(400);
+        auto values = stream_.variables();
+        values.groups = &groups;
+        values.target = *target == "*" ? std::string_view("/") : *target;
+        std::string location;
+        expand(location, url, values);
+        const bool is_get = head_.method == "GET" || head_.method == "HEAD";
+        const int usual = action.url != "https" ? 302 : is_get ? 301 : 308;
+        stream_.answer(action.status != 0 ? action.status : usual, location, {});
+    }
+
+    void act(const model::Respond& action) {
+        if (!stream_.route().rewrite || rewrite_path()) stream_.answer(action.status, {}, action.body);
+    }
+
+    // The Balancer brings the file.
+    void act(const model::Webroot& /*action*/) { static_cast<void>(accepts_length()); }
+
+    // If one of the following fails, the client has got its response.
+    bool accepts_length() {
+        const auto limit = stream_.route().settings.max_body;
+        if (limit == 0 || head_.length.value_or(0) <= limit) return true;
+        stream_.respond(413);
+        return false;
+    }
+
+    std::optional<std::string> new_target(const Regex::Groups& groups) {
+        const auto& rewrite = stream_.route().rewrite;
+        if (!rewrite) return head_.target;
+        auto values = stream_.variables();
+        values.groups = &groups;
+        auto out = rewrite->apply(values, matched_, config_.settings.merges_slashes);
+        if (!out) stream_.fail(http::invalid(400, "the rewritten path would leave its directory"));
+        return out;
+    }
+
+    bool rewrite_path() {
+        auto target = new_target(config_.route_table.groups(*stream_.route_, head_.path()));
+        if (!target) return false;
+        head_.target.swap(*target);
+        if (stream_.written_target_.empty()) stream_.written_target_ = *std::move(target);
+        return true;
+    }
+
+    Stream& stream_;
+    const ServiceConfig& config_;
+    http::Head& head_;
+    std::size_t matched_ = 0;  // as in RouteTable::Found
+};
+
 void Stream::begin() {
     request_ = head_->has_body ? Phase::body : Phase::done;
-    if (config_->settings.trusted_proxies.is_given()) find_client();
+    const auto& settings = config_->settings;
+    if (settings.trusted_proxies.is_given()) find_client();
     if (const auto found = config_->challenges.find(head_->path()); found != config_->challenges.end())
         return respond(200, "application/octet-stream", found->second);
-    const auto found = find_route();
-    if (!found) return;
-    if (config_->mode != Mode::http) {
-        is_tunnel_ = is_upload_tunnel_ = true;
-        return;
+    Router router(*this);
+    if (config_->mode == Mode::tcp) {
+        router.on_route(0U);
+        if (!router.passes_service()) return;
+    } else {
+        const auto found =
+            route_request(config_->route_table, *head_, client_address_, settings.merges_slashes, router);
+        if (!found.route) return;
+        if (config_->mode == Mode::http) return router.run_action(found.matched);
     }
-    const auto& action = route().action;
-    if (route().rewrite || !action.redirect.empty()) rewrite_path(*found);
-    if (response_ == Phase::head && action.respond != 0) answer(action.respond, {});
-    if (response_ != Phase::head) return;
-    const auto most = route().settings.max_body;
-    if (most != 0 && head_->length.value_or(0) > most) return respond(413);
-    if (!action.sticky_cookie.empty())
-        sticky_ = route().pool.server_of(http::cookie_of(head_->fields, action.sticky_cookie));
-    if (route().scheduler && route().scheduling.method == Scheduling::Method::hash) hash_ = key_of(route().hash_by);
-    is_idempotent_ = !head_->has_body && is_idempotent(head_->method);
-    const auto is_expect = [](const http::Field& field) { return http::is_same(field.name, "expect"); };
-    awaits_continue_ = head_->has_body && std::ranges::any_of(head_->fields.all(), is_expect);
-    rewrite_request();
+    is_tunnel_ = is_upload_tunnel_ = true;
 }
 
 void Stream::find_client() {
@@ -60,44 +165,6 @@ void Stream::find_client() {
     client_address_ = relayed->client;
     is_https_ = relayed->is_https.value_or(is_https_);
     relayed_client_ = to_string(client_address_);
-}
-
-// Returns how much of the path has matched. Absent: the client has got its response.
-std::optional<std::size_t> Stream::find_route() {
-    const auto refuse = [this](int status, std::string_view reason) {
-        access_.reason = reason;
-        respond(status);
-        return std::nullopt;
-    };
-    const auto& settings = config_->settings;
-    const bool is_plain = is_plain_path(head_->path());
-    if (!is_plain) {
-        const auto normal = normalise_path(head_->path(), settings.merges_slashes);
-        if (!normal) return refuse(400, "servers could read the path in different ways");
-        written_target_ = head_->target;
-        head_->target.replace(0, head_->path().size(), *normal);
-    }
-    const auto find = [this](std::string_view path) {
-        return config_->route_table.find({*head_, path, client_address_});
-    };
-    const auto found = config_->mode == Mode::tcp ? RouteTable::Found{0} : find(head_->path());
-    route_ = found.route;
-    if (route_) access_.route = route().part;
-    if (!passes(settings.rules, config_->limit)) return std::nullopt;
-    if (found.is_too_costly) return refuse(400, "a regular expression of a route was too costly");
-    if (!route_) return refuse(404, {});
-    if (!passes(route().rules, route().limit)) return std::nullopt;
-    if (is_plain || !route().action.takes_servers()) return found.matched;
-    std::vector seen{*route_};
-    for (const auto& reading : other_readings(head_->path())) {
-        const auto other = find(reading).route;
-        if (other && std::ranges::count(seen, *other) != 0) continue;
-        if (!other || blocks(config_->routes[*other]))
-            return refuse(400, "servers could take the path for that of another route");
-        const auto& rival = config_->routes[seen.emplace_back(*other)];
-        if (!passes(rival.rules, rival.limit)) return std::nullopt;
-    }
-    return found.matched;
 }
 
 // False: the client has got its response.
@@ -140,31 +207,6 @@ Variables Stream::variables() const {
             .request = number_};
 }
 
-// A redirect sees the new path, and the groups of the former one.
-void Stream::rewrite_path(std::size_t matched) {
-    const auto groups = config_->route_table.groups(*route_, head_->path());
-    auto values = variables();
-    values.groups = &groups;
-    const auto& rewrite = route().rewrite;
-    auto target = rewrite ? rewrite->apply(values, matched, config_->settings.merges_slashes) : head_->target;
-    if (!target) return fail(http::invalid(400, "the rewritten path would leave its directory"));
-    const auto& action = route().action;
-    if (action.redirect.empty()) {
-        head_->target.swap(*target);
-        if (written_target_.empty()) written_target_ = *std::move(target);
-        return;
-    }
-    if (head_->host.empty() &&
-        (route().location.has(model::Variable::host) || route().location.has(model::Variable::authority)))
-        return respond(400);
-    values.target = *target == "*" ? std::string_view("/") : *target;
-    std::string location;
-    expand(location, route().location, values);
-    const bool is_get = head_->method == "GET" || head_->method == "HEAD";
-    const int usual = action.redirect != "https" ? 302 : is_get ? 301 : 308;
-    answer(action.redirect_status != 0 ? action.redirect_status : usual, location);
-}
-
 void Stream::rewrite_request() {
     using enum http::Known;
     const auto& rules = route().request;
@@ -193,10 +235,10 @@ void Stream::rewrite_request() {
 }
 
 void Stream::rewrite_response(http::Head& head) const {
-    const auto& name = route().action.sticky_cookie;
+    const auto name = sticky_cookie(route().action);
     if (!route().response.adds() && name.empty()) return;
     const auto key = stats_key(address_);
-    const auto* server = route().pool.find(key);
+    const auto* server = route().pool ? pool().find(key) : nullptr;
     if (route().response.adds()) {
         auto values = variables();
         const auto shown = server == nullptr ? "" : server->name.empty() ? to_string(address_) : server->name;

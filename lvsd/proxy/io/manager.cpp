@@ -25,6 +25,7 @@ namespace {
 constexpr int kBacklog = 4096;
 constexpr unsigned kMaxDefaultWorkers = 16;
 constexpr Duration kDropAlert = std::chrono::minutes(10);  // how long the alert for dropped log lines lasts
+constexpr Duration kFullAlert = std::chrono::minutes(1);   // likewise, for a lack of descriptors
 
 Supervisor::Program program_of(const ProxyManager::Options& options) {
     return {.path = options.program,
@@ -227,6 +228,7 @@ void ProxyManager::update(Known& known, Service service, std::vector<Endpoint> a
                   .mode = service.mode,
                   .settings = std::move(service.settings),
                   .routes = std::move(service.routes),
+                  .pools = std::move(service.pools),
                   .late = service.binds_late ? addresses : std::vector<Endpoint>{},
                   .challenges = std::move(service.challenges)};
     const bool moves = addresses != known.addresses, has_new_tls = service.tls != known.tls;
@@ -275,6 +277,29 @@ bool ProxyManager::configure(std::vector<Service> services) {
     std::erase_if(refused_, [&](const auto& entry) { return !wanted.contains(entry.first); });
     const auto closed = std::erase_if(listeners_, [&](const auto& entry) { return !in_use.contains(entry.first); });
     return closed != 0 || listeners_.size() != before;
+}
+
+void ProxyManager::update_pools(const std::vector<Service>& services, const PoolChanges& changes) {
+    if (!slots_) return;
+    for (const auto& [position, pools] : changes) {
+        const auto& service = services.at(position);
+        lacks_slots_ |= !slots_->update_deadlines(monotonic_now(), service);
+        const auto known = services_.find(service.name);
+        if (service.is_leaving || known == services_.end() || !known->second.put) continue;
+        wire::SetServers command{known->second.id};
+        for (const auto index : pools) {
+            auto pool = service.pools.at(index);
+            slots_->assign(service, pool);
+            auto& sent = known->second.put->pools.at(index);
+            auto changed = changes_between(sent.servers, pool.servers);
+            if (!changed.empty()) command.pools.emplace(static_cast<std::uint32_t>(index), std::move(changed));
+            sent = std::move(pool);
+        }
+        if (command.pools.empty()) continue;
+        const auto bytes = wire::encode(std::move(command));
+        for (const auto& worker : workers_)
+            send(*worker, bytes, {});
+    }
 }
 
 void ProxyManager::set_ticket_secrets(std::vector<std::string> secrets) {
@@ -332,6 +357,10 @@ Result<void> ProxyManager::on_report(unsigned worker, std::span<const std::uint8
     if (const auto* alive = std::get_if<wire::Alive>(&*report)) {
         dropped_lines_ += alive->dropped_lines;
         if (alive->dropped_lines != 0) last_drop_ = monotonic_now();
+        if (alive->full_service != 0) {
+            full_service_ = alive->full_service;
+            last_full_ = monotonic_now();
+        }
         for (const auto& [service, part, counts] : alive->counted) {
             const auto found = stats_.find(service);
             (found == stats_.end() ? dropped_ : found->second).add(monotonic_now(), worker, part, counts);
@@ -377,7 +406,7 @@ StatsTable::Total ProxyManager::total(const std::string& service, std::uint64_t 
     if (const auto found = services_.find(service); found != services_.end()) {
         out = stats_.at(found->second.id).total(now, part);
         if (part != kWholeService) out.active += dropped_.total(now, part).active;
-        if (found->second.mode != Mode::tcp) return out;
+        if (found->second.mode != Mode::tcp || part == pool_key("")) return out;
     }
     if (slots_ && part != kWholeService) out.active = slots_->count(service, part).value_or(0);
     return out;
@@ -394,7 +423,8 @@ void ProxyManager::note_needs(const std::vector<Service>& services) {
         is_transparent_ |= service.settings.transparent;
         if (!service.settings.access_log_file.empty()) log_paths_.insert(service.settings.access_log_file);
         for (const auto& route : service.routes)
-            if (!route.action.webroot.empty()) folders_.insert(route.action.webroot + route.match.paths.at(0));
+            if (const auto* webroot = std::get_if<model::Webroot>(&route.action))
+                folders_.insert(webroot->directory + route.match.paths.at(0));
     }
     if (folders != folders_) folder_error_.clear();
     if (!is_transparent_) socket_error_.clear();
@@ -404,6 +434,10 @@ void ProxyManager::note_needs(const std::vector<Service>& services) {
 std::string ProxyManager::resource_error() const {
     for (const auto* error : {&socket_error_, &folder_error_, &log_error_})
         if (!error->empty()) return "cannot " + *error;
+    for (const auto& [name, known] : services_)
+        if (known.id == full_service_ && monotonic_now() - last_full_ < kFullAlert)
+            return "cannot take more clients of " + name +
+                   ", which has its share of the open files; raise LimitNOFILE or `workers`";
     if (dropped_lines_ != 0 && monotonic_now() - last_drop_ < kDropAlert)
         return "cannot write the access log fast enough; " + std::to_string(dropped_lines_) +
                " lines were dropped since lvsd started";

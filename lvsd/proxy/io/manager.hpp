@@ -6,9 +6,9 @@
 //   lvsd (this class)      opens the listening sockets, and sends the servers and their weights to the workers
 //         │  wire.hpp
 //   lvsd-proxy × CPUs      worker.cpp: sockets. balancer.cpp: connections. stream.cpp: one request.
-//                          codec.hpp, client_hello.cpp: untrusted input. route_table.cpp: which route, which server.
+//                          codec.hpp, client_hello.cpp: untrusted input. routing.hpp: which route.
 //                          late_binding.cpp: the choice for late binding
-//                          scheduler.cpp: the server of a TCP connection. shared_memory.hpp: the state of all workers
+//                          pool.hpp, scheduler.cpp: which server. shared_memory.hpp: the state of all workers
 //
 // Rules
 //   - A change of routes, servers or weights is a message. It restarts no process and touches no connection.
@@ -64,6 +64,8 @@ public:
     // Takes the complete list of services and sends the changes to the workers. The first service starts the workers.
     // Returns whether listeners() has changed.
     bool configure(std::vector<Service> services);
+    // `services` is the list of the latest configure() with these changes. Sends only the servers that differ.
+    void update_pools(const std::vector<Service>& services, const PoolChanges& changes);
     void set_ticket_secrets(std::vector<std::string> secrets);
     // Gives each worker a new socket for late binding. Call it when the kernel module has been loaded.
     void join_late_binding() const;
@@ -140,6 +142,8 @@ private:
     bool is_transparent_ = false, opens_logs_ = false, lacks_slots_ = false;
     std::uint64_t dropped_lines_ = 0;  // in access logs
     Time last_drop_{};
+    std::uint32_t full_service_ = 0;  // the latest one that has lacked descriptors
+    Time last_full_{};
     std::string log_error_, folder_error_, socket_error_;
     BlockingWorker blocking_worker_{io_};
 };

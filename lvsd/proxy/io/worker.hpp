@@ -68,6 +68,7 @@ private:
     void begin_drain();
     void handle(wire::Put& command);
     void handle(wire::Renew& command);
+    void handle(wire::SetServers& command);
     void handle(wire::Drop& command);
     void handle(wire::Share& command);
     void handle(wire::Logs& command);

@@ -56,7 +56,8 @@ void Worker::handle(wire::Put& command) {
     service->name = std::move(command.name);
     if (command.tls) service->take(*command.tls);
     service->config =
-        std::make_shared<ServiceConfig>(command.mode, command.routes, std::move(command.settings), service->name);
+        std::make_shared<ServiceConfig>(command.mode, command.routes, std::move(command.pools),
+                                        std::move(command.settings), service->name, service->config.get());
     service->config->challenges = std::move(command.challenges);
     service->config->binds_late = !command.late.empty();
     std::erase_if(late_, [&service](const auto& entry) { return entry.second == service.get(); });
@@ -78,6 +79,12 @@ void Worker::handle(wire::Put& command) {
 void Worker::handle(wire::Renew& command) {
     const auto found = services_.find(command.service);
     if (found != services_.end()) found->second->take(command.tls);
+}
+
+void Worker::handle(wire::SetServers& command) {
+    const auto& pools = services_.at(command.service)->config->pools;
+    for (const auto& [pool, changes] : command.pools)
+        pools.at(pool)->change(changes);
 }
 
 // report() removes the service after its last connection.
@@ -139,8 +146,8 @@ void Worker::handle_bind_requests() {
         const auto bind_request = read_bind_request({buffer_.data(), static_cast<std::size_t>(size)});
         if (!bind_request) continue;
         const auto found = late_.find(bind_request->service);
-        auto verdict =
-            found == late_.end() ? LateBinder::Verdict{} : binder_.decide(now_, *found->second->config, *bind_request);
+        auto verdict = found == late_.end() ? LateBinder::Verdict{}
+                                            : binder_.decide(*memory_, now_, *found->second->config, *bind_request);
         if (!verdict) continue;
         const auto message = verdict_message(*bind_request, verdict->server);
         static_cast<void>(::send(bind_socket_->fd.get(), message.data(), message.size(), MSG_DONTWAIT));
@@ -168,10 +175,13 @@ void Worker::report() {
     std::erase_if(services_, [](const auto& entry) {
         return entry.second->addresses.empty() && entry.second.use_count() == 1 && entry.second->counts.empty();
     });
+    std::uint32_t full = 0;
+    for (const auto& [id, service] : services_)
+        if (service->full && now_ - *service->full < std::chrono::seconds(2)) full = id;
     do {
         const auto some = std::span(unreported_).last(std::min(unreported_.size(), wire::kMaxCounted));
         const auto drops = log_.dropped() - reported_drops_;
-        if (!send_report(wire::Alive{{some.begin(), some.end()}, drops})) return;
+        if (!send_report(wire::Alive{{some.begin(), some.end()}, drops, full})) return;
         reported_drops_ += drops;
         unreported_.resize(unreported_.size() - some.size());
     } while (!unreported_.empty());

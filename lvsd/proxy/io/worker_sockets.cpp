@@ -57,14 +57,14 @@ std::string_view text_of(int error) {
 // takes only a few clients of a burst.
 void Worker::accept(Listener& listener) {
     auto& service = *listener.service;
-    if (!balancer_->has_room_for_client()) return pause(listener);
+    if (!balancer_->has_room_for_client(service)) return pause(listener);
     const bool is_shared = memory_->row_count() > 1;
     if (is_shared) {
         unwatch(listener);
         if (!watch(listener, kAccept)) return pause(listener);
     }
-    for (int left = is_shared ? kSharedAcceptsPerTurn : kAcceptsPerTurn; left != 0 && balancer_->has_room_for_client();
-         --left) {
+    for (int left = is_shared ? kSharedAcceptsPerTurn : kAcceptsPerTurn;
+         left != 0 && balancer_->has_room_for_client(service); --left) {
         sockaddr_storage from{};
         socklen_t size = sizeof from;
         Fd fd(accept4(listener.fd.get(), reinterpret_cast<sockaddr*>(&from), &size, SOCK_NONBLOCK | SOCK_CLOEXEC));
@@ -98,7 +98,7 @@ void Worker::accept(Listener& listener) {
 void Worker::pause(Listener& listener) {
     unwatch(listener);
     paused_.push_back(&listener);
-    balancer_->close_idle_servers();
+    balancer_->make_room(*listener.service);
 }
 
 Fd Worker::take_transparent_socket(bool is_v6) {
@@ -189,6 +189,7 @@ void Worker::serve(Connection& connection) {
     auto& socket = socket_of(connection);
     if (!connection.is_client && !connection.is_open && connection.forced == Ending::none) finish_connect(socket);
     if (!connection.is_client && !connection.is_open) return end(socket);
+    if (socket.has_ended && connection.is_client) Balancer::on_hangup(connection);
     balancer.advance(connection);
     const bool reads = socket.can_read && balancer.wants_input(connection);
     if (reads) read(socket);

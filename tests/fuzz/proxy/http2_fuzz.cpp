@@ -5,7 +5,7 @@
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace lvs::proxy;
-    Rig rig(ServiceConfig(Mode::http, {{{}, {{{lvs::IpAddress(), 80}, 1}}}}));
+    Rig rig(config_with(Mode::http, {{{}, {{{lvs::IpAddress(), 80}, 1}}}}));
     auto& client = rig.connect();
     const std::string_view bytes(reinterpret_cast<const char*>(data), size);
     rig.send(client, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");

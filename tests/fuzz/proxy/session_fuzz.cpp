@@ -5,8 +5,8 @@
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace lvs::proxy;
-    Rig rig(ServiceConfig(Mode::http,
-                          {{{}, {{{lvs::IpAddress(), 80}, 1}}}, {{.hosts = {"r"}}, {}, {.redirect = "https"}}}));
+    Rig rig(config_with(Mode::http,
+                        {{{}, {{{lvs::IpAddress(), 80}, 1}}}, {{.hosts = {"r"}}, {}, lvs::model::Redirect{"https"}}}));
     auto& client = rig.connect();
     for (std::string_view rest(reinterpret_cast<const char*>(data), size); !rest.empty();) {
         const auto command = static_cast<std::uint8_t>(rest[0]);

@@ -6,9 +6,9 @@
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace lvs::proxy;
-    Route route{{}, {{{lvs::IpAddress(), 80}, 1}}};
+    TestRoute route{{}, {{{lvs::IpAddress(), 80}, 1}}};
     route.settings.server_protocol = lvs::model::ServerProtocol::http2;
-    Rig rig(ServiceConfig(Mode::http, {route}));
+    Rig rig(config_with(Mode::http, {route}));
     auto& client = rig.connect();
     rig.send(client, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nx");
     rig.send(*rig.servers.at(0), {reinterpret_cast<const char*>(data), size});

@@ -143,13 +143,13 @@ def test_https_to_servers_with_a_check_for_each_route(site):
     assert len(set(site.servers(6, 443, "/sync"))) == 1
     site.fail("s1", "/mail/health")
     site.fail("s2", "/sync/health")
-    wait_for(lambda: site.director.screen().count("is down in route") == 2, 20, "both faults have an alert")
+    wait_for(lambda: site.director.screen().count("is down in pool") == 2, 20, "both faults have an alert")
     assert site.servers(4, 443, "/mail/x") + site.servers(4, 443, "/sync") == ["s2"] * 4 + ["s1"] * 4
     site.fail("s1")
     site.mirrors["s2"].stop(signal.SIGKILL)
     stranger = mirror.start(site.cluster["s2"], self_signed(site.folder / "other.pem", "DNS:other.example.net"), "stranger")
     site.director.wait_servers("web", {"192.0.2.11:6443": "up", "192.0.2.12:6443": "down"})
-    wait_for(lambda: "in route" not in site.director.screen(), 20, "s1 is back in both routes")
+    wait_for(lambda: "in pool" not in site.director.screen(), 20, "s1 is back in both routes")
     assert site.servers(4, 443, "/mail/x") == ["s1"] * 4, stranger.output()
 
 

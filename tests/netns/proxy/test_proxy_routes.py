@@ -27,7 +27,7 @@ def test_a_route_uses_its_backup_while_another_route_has_a_server(cluster):
     assert director.servers("site")[f"{S2}:80"] == "up"
     assert f"It goes to {S2}:80." in lvsctl(director, "trace", "http://a/")
     assert lvsctl(director, "trace", "http://b/").splitlines()[2:] == [
-        f"It goes to {S1}:80.", f"  {S2}:80: standby in this route", f"  {S1}:80: gets 1 of 1"]
+        f"It goes to {S1}:80.", f"  {S2}:80: standby in this pool", f"  {S1}:80: gets 1 of 1"]
 
 
 def test_a_drain_keeps_sticky_sessions_until_it_ends(cluster):

@@ -309,14 +309,14 @@ def test_a_failing_and_a_slow_server_are_shown_and_then_ejected(site):
     keys = f'check = {{ kind = "http", path = "/health", timeout = "10s" }}\nroutes = [{{ name = "shop", servers = [{servers}] }}]\n'
     metrics = '[metrics]\nlisten = "127.0.0.1:9000"'
     director = site.run(keys + metrics)
-    alerts = [f"server-outlier: server web-{name} {getattr(site, name)}:8080 of site is far worse than its neighbours in route shop" for name in ("s2", "s3")]
+    alerts = [f"server-outlier: server web-{name} {getattr(site, name)}:8080 of site is far worse than its neighbours in pool shop" for name in ("s2", "s3")]
     wait_for(lambda: load() and director.alerts() == alerts, 60, "both servers have an alert")
     rows = {line.split()[0]: line.split() for line in reversed(director.screen("site").splitlines()) if line.startswith("web-")}
     assert "0%" in rows["web-s1"] and "100%" in rows["web-s2"], rows
     assert float(re.search(r" ([\d.]+) ?s\b", " ".join(rows["web-s3"]).partition("%")[2])[1]) >= 1.5, rows
     text = site.cluster["d1"].run(["curl", "-s", "http://127.0.0.1:9000/metrics"]).stdout
-    assert f'lvsd_server_outlier{{service="site",server="{site.s2}:8080",name="web-s2",route="shop"}} 1' in text
-    assert f'lvsd_server_responses_total{{service="site",server="{site.s1}:8080",name="web-s1",route="shop",status="5xx"}} 0' in text
+    assert f'lvsd_server_outlier{{service="site",server="{site.s2}:8080",name="web-s2",pool="shop"}} 1' in text
+    assert f'lvsd_server_responses_total{{service="site",server="{site.s1}:8080",name="web-s1",pool="shop",status="5xx"}} 0' in text
     director.accept(site.text(keys + "passive_check = true\n" + metrics))
     wait_for(lambda: set(load()) == {"s1"}, 30, "only the good server is left")
     director.lvsctl("disable", "web-s1")

@@ -34,6 +34,7 @@ track = ["link"]
 address = "{NETWORK.vip}:443"
 certificates = ["CERTIFICATE"]
 routes = [{{ host = "example.org", path = "/", servers = ["{SERVER}", "10.77.0.11:9"] }}]
+upper_threshold = 100
 check = {{ kind = "http", interval = "200ms", timeout = "10s" }}
 """
 

@@ -118,6 +118,7 @@ void Daemon::turn() {
                                 .sent = &reconcile_->desired(),
                                 .neighbors = desired().cluster.value.key.empty() ? std::vector<cluster::Neighbor>()
                                                                                  : neighbors_of(members())});
+    update_pools(out.pools);
     reconcile(std::move(out.patch));
     for (auto& effect : out.effects)
         carry_out(effect);

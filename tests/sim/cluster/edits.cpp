@@ -87,14 +87,20 @@ std::string change_key(void* object, const model::Members& members, Random& rand
     }
 }
 
+void add_api_route(model::VirtualService& service) {
+    add_route(service, {{.match = {.paths = {"/api/"}}}, {.servers = {service.pools.front().servers.back()}}});
+}
+
 void add_routes(model::VirtualService& service, Random& random) {
-    for (auto& route = service.routes.emplace_back(); const auto& server : service.servers)
-        route.servers.emplace_back(server.address, server.host);
-    if (random.chance(50)) service.routes.back().action.sticky_cookie = "to";
+    model::RouteEntry entry;
+    for (const auto& server : service.servers)
+        entry.pool.servers.emplace_back(server.address, server.host);
+    if (random.chance(50)) entry.route.action = model::ToPool{.sticky_cookie = "to"};
+    if (service.servers.size() % 2 == 0) entry.pool.group.name = "shared";
+    add_route(service, entry);
     if (service.servers.size() > 1 && random.chance(50)) {  // a route with only a backup server
         service.servers.back().tier = 1;
-        service.routes.emplace_back().match.paths = {"/api/"};
-        service.routes.back().servers = {service.routes.front().servers.back()};
+        add_api_route(service);
     }
 }
 
@@ -106,18 +112,17 @@ std::string edit_routes(model::VirtualService& service, Random& random) {
     }
     if (random.chance(30)) {
         auto& route = pick(random, routes);
-        route.scheduler = random.chance(50) ? "wlc" : "mh";
+        service.pools[std::get<model::ToPool>(route.action).pool].scheduler = random.chance(50) ? "wlc" : "mh";
         route.rules.rate_limit.rate = random.chance(50) ? "5/s" : "";
         service.passive_check = random.chance(50);
         return "rules of a route";
     }
     if (routes.size() == 2) {
-        std::swap(routes.front().servers, routes.back().servers);
+        std::swap(service.pools.front().servers, service.pools.back().servers);
         return "swap the servers of the routes";
     }
-    if (routes.front().servers.empty()) return "nothing";
-    routes.emplace_back().match.paths = {"/api/"};
-    routes.back().servers = {routes.front().servers.back()};
+    if (service.pools.front().servers.empty()) return "nothing";
+    add_api_route(service);
     return "add a route";
 }
 
@@ -165,6 +170,7 @@ std::string edit_service(model::Config& config, model::VirtualService& service, 
             service.more.empty() ? std::vector{virtual_address(random.between(0, 5))} : std::vector<Endpoint>();
     if (choice == 3 && service.has_routes()) {
         service.routes.clear();
+        service.pools.clear();
         service.passive_check = false;
     } else if (choice == 3 && random.chance(30)) {
         service.forward = service.is_proxied() ? model::Forward::nat : model::Forward::proxy;

@@ -35,10 +35,11 @@ bool is_plain(const model::VirtualService& service, const model::RealServer& ser
 }
 
 // A real server may take the place of the sorry server.
-void add_route(std::set<std::string>& out, const Host& host, const Endpoint& address, const proxy::Route& route) {
+void add_route(std::set<std::string>& out, const Host& host, const Endpoint& address, const proxy::Route& route,
+               const proxy::PoolConfig& pool) {
     const auto name = fmt::format("HTTP {}{} on d{}", to_string(address), name_of(route.match), host.number);
-    for (const auto& member : route.servers) {
-        if (member.weight == 0) continue;  // it drains
+    for (const auto& member : pool.servers) {
+        if (member.weight == 0) continue;
         out.insert(name);
         const auto [service, server] =
             find_server(*host.daemon->desired().config, ipvs::AddressKey{ipvs::Protocol::tcp, address}, member.address);
@@ -47,23 +48,22 @@ void add_route(std::set<std::string>& out, const Host& host, const Endpoint& add
 }
 
 // With a quorum of 1, a route sends new clients to its healthy servers of the lowest tier, whatever other routes have.
-// Only a route with a cookie has a server without weight, and only while that server drains.
-bool has_right_servers(const model::VirtualService& service, const state::Service& shown, const proxy::Route& route,
-                       const std::vector<model::RouteServer>& servers) {
+// Only a route with a cookie has a server with sessions, and only while that server drains.
+bool has_right_servers(const model::VirtualService& service, const state::Service& shown, const proxy::PoolConfig& pool,
+                       bool is_sticky, const std::vector<model::PoolServer>& servers) {
     std::map<std::uint8_t, std::set<Endpoint>> healthy;  // by tier
     for (const Endpoint& address : servers) {
         const auto& server = *std::ranges::find(shown.servers, address, &state::Server::address);
-        const auto member = std::ranges::find(route.servers, address, &proxy::Member::address);
-        const bool has_sessions = member != route.servers.end() && member->weight == 0;
-        if (has_sessions != (server.reason.contains("sticky sessions") && !route.action.sticky_cookie.empty()))
-            return false;
+        const auto member = std::ranges::find(pool.servers, address, &proxy::Member::address);
+        const bool has_sessions = member != pool.servers.end() && member->has_sessions;
+        if (has_sessions != (server.reason.contains("sticky sessions") && is_sticky)) return false;
         if (server.state != model::ServerState::up && server.state != model::ServerState::standby) continue;
         if (!server.overrides.empty()) return true;  // it has another weight
         const auto& given = *std::ranges::find(service.servers, address, &model::RealServer::address);
         if (given.weight.value() > 0) healthy[given.tier].insert(address);
     }
     std::set<Endpoint> used;
-    for (const auto& member : route.servers)
+    for (const auto& member : pool.servers)
         if (member.weight != 0) used.insert(member.address);
     if (service.quorum > 1 || service.panic_threshold != 0 || service.active != model::Active::always) return true;
     return healthy.empty() || used == healthy.begin()->second;
@@ -336,7 +336,8 @@ std::set<std::string> World::offered() const {
         for (const auto& service : host.daemon->desired().proxy.value)
             for (const auto& address : service.addresses)
                 for (const auto& route : service.routes)
-                    add_route(out, host, address, route);
+                    if (const auto* to = std::get_if<model::ToPool>(&route.action))
+                        add_route(out, host, address, route, service.pools[to->pool]);
     }
     return out;
 }
@@ -357,10 +358,13 @@ void World::check_routes(Host& host) {
     for (std::size_t i = 0; i < desired.config->services.size(); ++i) {
         const auto& service = desired.config->services[i];
         const auto proxied = std::ranges::find(desired.proxy.value, service.name, &proxy::Service::name);
-        for (std::size_t k = 0; k < service.routes.size(); ++k)
-            if (!has_right_servers(service, status.services[i], proxied->routes[k], service.routes[k].servers))
-                fail(host, fmt::format("route {} of {} has the wrong servers", model::name_of(service.routes[k]),
-                                       service.name));
+        std::set<std::size_t> sticky;
+        for (const auto& route : service.routes)
+            if (!sticky_cookie(route.action).empty()) sticky.insert(std::get<model::ToPool>(route.action).pool);
+        for (std::size_t k = 0; k < service.pools.size(); ++k)
+            if (!has_right_servers(service, status.services[i], proxied->pools[k], sticky.contains(k),
+                                   service.pools[k].servers))
+                fail(host, fmt::format("pool {} of {} has the wrong servers", service.pools[k].name, service.name));
     }
 }
 

@@ -9,6 +9,24 @@
 
 namespace lvs::sim {
 
+void Daemon::update_pools(const proxy::PoolChanges& changes) {
+    if (changes.empty()) return;
+    if (slots_) world_.end_sessions(host_);
+    for (const auto& [position, pools] : changes) {
+        const auto& service = desired().proxy.value.at(position);
+        if (slots_) slots_->update_deadlines(world_.now, service);
+        for (const auto index : pools) {
+            auto& pool = proxied_.at(position).pools.at(index);
+            for (const auto& [at, member] : changes_between(pool.servers, service.pools.at(index).servers))
+                pool.servers[at] = member;
+            if (slots_) slots_->assign(service, pool);
+        }
+    }
+    if (!slots_) return;
+    world_.end_sessions(host_);
+    world_.check_sessions(host_);
+}
+
 void Daemon::reconcile_proxy() {
     if (std::exchange(applied_.proxy, desired().proxy.generation) == desired().proxy.generation) return;
     proxied_ = desired().proxy.value;
@@ -25,12 +43,13 @@ void Daemon::reconcile_proxy() {
 void World::open_sessions(Host& host) {
     for (const auto& service : host.daemon->proxied())
         if (service.mode == proxy::Mode::tcp && host.sessions.size() < 30)
-            for (const auto& member : service.routes.front().servers) {
+            for (const auto& member : service.pools.front().servers) {
+                if (member.weight == 0) continue;
                 std::vector<ipvs::ServiceKey> keys;
                 for (const auto& address : service.addresses)
                     keys.emplace_back(ipvs::AddressKey{ipvs::Protocol::tcp, address});
-                host.sessions.push_back({keys, member.address, member.slot});
-                ++host.memory->cells[0][member.slot].requests;
+                host.sessions.push_back({keys, member.address, member.slots.own});
+                ++host.memory->cells[0][member.slots.own].requests;
             }
 }
 

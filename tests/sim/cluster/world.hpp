@@ -23,6 +23,7 @@
 
 #include "ipvs/reconcile.hpp"
 #include "lvsd/director/director.hpp"
+#include "lvsd/model/pools.hpp"
 #include "lvsd/peers/bulk_sync.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
 #include "lvsd/proxy/slot_table.hpp"
@@ -217,7 +218,8 @@ private:
     void apply(const std::vector<ipvs::Command>& commands);
     void change_desired(engine::Patch patch);
     void run_checks(const std::vector<model::CheckId>& ids);
-    void reconcile_proxy();  // sessions.cpp
+    void reconcile_proxy();
+    void update_pools(const proxy::PoolChanges& changes);  // sessions.cpp
 
     // replication.cpp
     void read_config(const director::ReadConfig& read);

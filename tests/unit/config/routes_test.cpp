@@ -44,6 +44,35 @@ TEST(Routes, ConnectTimeoutOfKeepalivedIsTranslated) {
                 HasSubstr("`timeout` of the check"));
 }
 
+TEST(Groups, AreOnePoolAndSurvivePrintingWhateverTheirUsersInherit) {
+    const std::string group =
+        "[server_group.app]\nservers = ['10.0.0.1:80']\nscheduler = 'lc'\ncheck = 'tcp'\n"
+        "persistence = '1m'\nqueue_timeout = '2s'\n[virtual_service.other]\naddress = '192.0.2.1:81'\n";
+    for (const auto* other :
+         {"routes = [{ group = 'app' }]", "routes = [{ group = 'app' }]\nupper_threshold = 3",
+          "routes = [{ group = 'app' }, { path = '/a', group = 'app', checks = [], scheduler = 'rr' }]",
+          "forward = 'proxy'\ngroups = ['app']", "groups = ['app']"}) {
+        const auto text =
+            with("{ group = 'app' }, { path = '/a', group = 'web' }, { path = '/b', group = 'app' }", group + other);
+        ASSERT_EQ(errors_of(text), "");
+        const auto config = *parse(text, "", test::kKinds).config;
+        const auto& site = config.services.at(0);
+        ASSERT_EQ(site.pools.size(), 2U);
+        EXPECT_EQ(site.routes[2].action, site.routes[0].action);
+        EXPECT_EQ(site.pools[0].name + ' ' + site.pools[0].scheduler, "app lc");
+        EXPECT_EQ(config.services.at(1).servers.at(0).checks.size(), 1U);
+        for (const auto& printed : {print_effective(config, test::kKinds), print_brief(config, test::kKinds, {})})
+            EXPECT_EQ(parse(printed, "", test::kKinds).config, config) << printed << errors_of(printed);
+    }
+    const auto errors_with = [&group](const char* other) {
+        return errors_of(with("{ group = 'app' }", group + other));
+    };
+    EXPECT_THAT(errors_with("groups = ['app', 'web']"), HasSubstr("must be the only one"));
+    EXPECT_THAT(errors_with("groups = ['app']\npersistence = '2m'"), HasSubstr("has another `persistence`"));
+    EXPECT_THAT(errors_with("routes = [{ group = 'app', servers = ['10.0.0.2:80'] }]"),
+                HasSubstr("but other servers here"));
+}
+
 TEST(Routes, AreReadAndPrinted) {
     const auto text = with(
         "{ host = 'WWW.Example.org.', path = '/api/', servers = ['10.0.0.1', { address = '10.0.0.2:8080', weight = 3 "
@@ -56,9 +85,9 @@ TEST(Routes, AreReadAndPrinted) {
     EXPECT_TRUE(service.is_proxied());
     ASSERT_EQ(service.routes.size(), 3U);
     EXPECT_THAT(service.routes[0].match.hosts, ElementsAre("www.example.org"));
-    EXPECT_THAT(service.routes[0].servers, ElementsAre(at("10.0.0.1:80"), at("10.0.0.2:8080")));
-    EXPECT_THAT(service.routes[1].servers, ElementsAre(at("10.0.0.1:80"), at("10.0.0.3:80"), at("10.0.0.4:80")));
-    EXPECT_EQ(service.routes[2].action.redirect, "https");
+    EXPECT_THAT(service.pools[0].servers, ElementsAre(at("10.0.0.1:80"), at("10.0.0.2:8080")));
+    EXPECT_THAT(service.pools[1].servers, ElementsAre(at("10.0.0.1:80"), at("10.0.0.3:80"), at("10.0.0.4:80")));
+    EXPECT_EQ(std::get<Redirect>(service.routes[2].action).url, "https");
     ASSERT_EQ(service.servers.size(), 4U) << "each server once";
     EXPECT_EQ(service.servers[3].weight, Weight::of(7));
     EXPECT_EQ(service.servers[0].checks.size(), 1U);
@@ -200,9 +229,9 @@ TEST(Routes, InheritFromTheirServiceAndArePrintedAsTheyWereRead) {
                 ElementsAre(*parse_prefix("10.0.0.0/8"), *parse_prefix("2001:db8::1")));
     EXPECT_EQ(service.routes[0].settings.timeout, std::chrono::minutes(1));
     EXPECT_EQ(service.routes[1].settings, service.route_settings);
-    EXPECT_EQ(service.routes[1].scheduler, "mh");
+    EXPECT_EQ(service.pools[1].scheduler, "mh");
     EXPECT_EQ(service.servers.at(0).checks.size(), 2U) << "it has those of all its routes";
-    EXPECT_EQ(service.routes[1].servers.at(0).checks.value().at(0).kind, "tcp");
+    EXPECT_EQ(service.pools[1].servers.at(0).checks.value().at(0).kind, "tcp");
     for (const auto& printed :
          {print_effective(*loaded.config, test::kKinds), print_brief(*loaded.config, test::kKinds, {})})
         EXPECT_EQ(parse(printed, "printed", test::kKinds, read).config, loaded.config) << printed;

@@ -56,17 +56,17 @@ TEST(HostNames, GiveARouteOneServerForEachAddress) {
     auto& service = config.services.emplace_back();
     service.servers = {server("10.0.0.2:80"), server("0.0.0.0:80", "web")};
     service.servers[1].checks = {{.kind = "tcp"}};
-    service.routes = {{.name = "fixed", .servers = {{service.servers[0].address}}},
-                      {.name = "named", .servers = {{service.servers[1].address, "web"}}}};
+    service.pools = {{.name = "fixed", .servers = {{service.servers[0].address}}},
+                     {.name = "named", .servers = {{service.servers[1].address, "web"}}}};
     const auto out = with_addresses(config, {{{"web"}, {record("10.0.0.1"), record("10.0.0.2")}}}).services[0];
     ASSERT_EQ(out.servers.size(), 2U);
-    ASSERT_EQ(out.routes[1].servers.size(), 2U);
-    EXPECT_EQ(out.routes[1].servers[1].endpoint(), out.routes[0].servers.at(0).endpoint());
-    EXPECT_EQ(out.routes[0].servers[0].checks, std::vector<model::Check>())
+    ASSERT_EQ(out.pools[1].servers.size(), 2U);
+    EXPECT_EQ(out.pools[1].servers[1].endpoint(), out.pools[0].servers.at(0).endpoint());
+    EXPECT_EQ(out.pools[0].servers[0].checks, std::vector<model::Check>())
         << "the check of the name counts only in its route";
     EXPECT_EQ(out.servers[0].checks.size(), 1U);
     EXPECT_EQ(out.servers[1].own_host(), "") << "a drain must not move to a sibling";
-    EXPECT_TRUE(with_addresses(config, {}).services[0].routes[1].servers.empty());
+    EXPECT_TRUE(with_addresses(config, {}).services[0].pools[1].servers.empty());
     for (const auto tier : {0U, 1U}) {
         std::vector<std::string> conflicts;
         service.servers[1].tier = static_cast<std::uint8_t>(tier);

@@ -99,6 +99,9 @@ std::vector<Section> sections() {
          model::server_members(),
          {service + checks + server + tunnel + "@",
           route + "sticky_cookie = 's'\n[[virtual_service.s.routes.servers]]\naddress = '10.0.0.1:80'\n@"}},
+        {"group",
+         model::group_members(),
+         {service + "routes = [{ group = 'g' }]\n" + check + "[server_group.g]\n" + servers + "@"}},
         {"check", model::check_members(), {service + servers + "[virtual_service.s.check]\nkind = 'tcp'\n@"}},
         {"route",
          model::http_route_members(),
@@ -128,6 +131,7 @@ auto derived(const Desired& desired) {
                                                                .settings = each.settings,
                                                                .tls = each.tls,
                                                                .routes = each.routes,
+                                                               .pools = each.pools,
                                                                .late = each.addresses}));
     std::vector<std::tuple<ipvs::ServiceKey, ipvs::ServiceSettings, ipvs::DestKey, ipvs::DestSettings>> table;
     for (const auto& [key, service] : *desired.table)

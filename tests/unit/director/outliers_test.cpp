@@ -32,8 +32,8 @@ struct RoutedSite : testing::Test {
     Ports serving(std::size_t route = 0) {
         Ports out;
         const auto services = proxied_services(engine, CertificateFiles(), outliers);
-        for (const auto& member : services.at(0).routes.at(route).servers)
-            out.push_back(member.address.port);
+        for (const auto& member : services.at(0).pools.at(route).servers)
+            if (member.is_in_use()) out.push_back(member.address.port);
         return out;
     }
     // Each server that is in use answers `rate` requests a second, with its status and time.
@@ -44,7 +44,7 @@ struct RoutedSite : testing::Test {
                 const auto [status, took] = answers.at(static_cast<std::size_t>(port - 1));
                 const Endpoint server{*IpAddress::parse("10.0.0.1"), static_cast<std::uint16_t>(port)};
                 for (int i = 0; i < rate; ++i)
-                    for (const auto part : {route, proxy::stats_key(route, proxy::stats_key(server))}) {
+                    for (const auto part : {route, proxy::stats_key(proxy::pool_key("r"), proxy::stats_key(server))}) {
                         ++totals[part].responses.at(static_cast<std::size_t>(status / 100));
                         totals[part].duration.observe(took);
                     }
@@ -73,9 +73,9 @@ TEST_F(RoutedSite, ShowsAFailingAndASlowServerAndForgetsThemWhenTheyRecover) {
     configure_three("");
     run(3s, {kGood, kFailing, kSlow});
     auto service = shown();
-    EXPECT_EQ(service.servers[0].routes.at(0).outlier, "");
-    EXPECT_EQ(service.servers[1].routes.at(0).outlier, "100 % of its requests fail, and 0 % of its neighbours'");
-    EXPECT_THAT(service.servers[2].routes.at(0).outlier,
+    EXPECT_EQ(service.servers[0].pools.at(0).outlier, "");
+    EXPECT_EQ(service.servers[1].pools.at(0).outlier, "100 % of its requests fail, and 0 % of its neighbours'");
+    EXPECT_THAT(service.servers[2].pools.at(0).outlier,
                 testing::StartsWith("most of its responses take more than 1 s"));
     EXPECT_EQ(service.servers[1].responses.errors, 30U);
     EXPECT_EQ(service.servers[2].responses.recent_time, 1500ms);
@@ -83,7 +83,7 @@ TEST_F(RoutedSite, ShowsAFailingAndASlowServerAndForgetsThemWhenTheyRecover) {
     EXPECT_EQ(serving(), (Ports{1, 2, 3})) << "only `passive_check` ejects";
     run(11s, {kGood, kGood, kGood});
     service = shown();
-    EXPECT_EQ(service.servers[1].routes[0].outlier + service.servers[2].routes[0].outlier, "");
+    EXPECT_EQ(service.servers[1].pools[0].outlier + service.servers[2].pools[0].outlier, "");
     EXPECT_EQ(events.size(), 4U);
 }
 
@@ -111,7 +111,7 @@ TEST_F(RoutedSite, EjectsForLongerEachTimeAndNeverTheLastServer) {
     say("/", 1, false);
     say("/", 2, false);
     EXPECT_EQ(serving(), Ports{3});
-    EXPECT_FALSE(shown().servers[2].routes.at(0).is_ejected);
+    EXPECT_FALSE(shown().servers[2].pools.at(0).is_ejected);
 }
 
 TEST_F(RoutedSite, TakesAServerOutOfOnlyTheRouteWhoseCheckFails) {
@@ -128,12 +128,12 @@ TEST_F(RoutedSite, TakesAServerOutOfOnlyTheRouteWhoseCheckFails) {
     EXPECT_EQ(serving(0), Ports{1});
     EXPECT_EQ(serving(1), Ports{2});
     EXPECT_EQ(engine.service("site")->state, engine::ServiceState::degraded);
-    EXPECT_EQ(shown().servers[0].routes.at(0).down, "http: 500");
+    EXPECT_EQ(shown().servers[0].pools.at(0).down, "http: 500");
     configure(with("/c"));
     EXPECT_EQ(serving(1), Ports{2}) << "the route goes on as before until its new checks have results";
     say("/c", 2, false);
     EXPECT_EQ(engine.service("site")->servers[1].state, engine::ServerState::down);
-    EXPECT_FALSE(engine.service("site")->routes[1].has_quorum);
+    EXPECT_FALSE(engine.service("site")->pools[1].has_quorum);
 }
 
 }  // namespace

@@ -14,18 +14,18 @@ using engine::server;
 const Endpoint kOne = *parse_endpoint("10.0.0.1:80"), kTwo = *parse_endpoint("10.0.0.2:80"),
                kSorry = *parse_endpoint("10.0.0.9:80");
 
-model::HttpRoute route(const std::string& host, std::vector<model::RouteServer> servers) {
-    model::HttpRoute out;
-    if (!host.empty()) out.match.hosts = {host};
-    out.servers = std::move(servers);
+model::RouteEntry route(const std::string& host, std::vector<model::PoolServer> servers) {
+    model::RouteEntry out;
+    if (!host.empty()) out.route.match.hosts = {host};
+    out.pool.servers = std::move(servers);
     return out;
 }
 
 struct Proxied : testing::Test {
     Proxied() {
         auto service_config = engine::service("site", engine::kVip, {server("10.0.0.1:80", 3), server("10.0.0.2:80")});
-        service_config.routes = {route("a.org", {kOne}), route("", {kOne, kTwo}), route("b.org", {})};
-        service_config.routes[2].action.redirect = "https";
+        engine::set_routes(service_config, {route("a.org", {kOne}), route("", {kOne, kTwo})});
+        service_config.routes.push_back({.match = {.hosts = {"b.org"}}, .action = model::Redirect{"https"}});
         service_config.sorry_server = server("10.0.0.9:80", 1, {});
         engine_.configure(
             now_,
@@ -36,9 +36,12 @@ struct Proxied : testing::Test {
         for (const auto& check : engine_.checks())
             if (check.target == address) engine_.on_verdict(now_, check.id, is_up, "", changes_);
     }
+    // With only the servers that are in use.
     proxy::Service service_config() {
         auto all = proxied_services(engine_, CertificateFiles());
         EXPECT_EQ(all.size(), 1U);
+        for (auto& pool : all.front().pools)
+            std::erase_if(pool.servers, [](const proxy::Member& each) { return !each.is_in_use(); });
         return all.front();
     }
     using Members = std::vector<proxy::Member>;
@@ -63,17 +66,17 @@ TEST_F(Proxied, HaveTheWeightsOfTheEngine) {
     EXPECT_EQ(all.addresses, std::vector{*parse_endpoint(engine::kVip)});
     ASSERT_EQ(all.routes.size(), 3U);
     EXPECT_EQ(all.routes[0].match.hosts, std::vector<std::string>{"a.org"});
-    EXPECT_EQ(all.routes[0].servers, (Members{{kOne, 3}}));
-    EXPECT_EQ(all.routes[1].servers, (Members{{kOne, 3}, {kTwo, 1}}));
-    EXPECT_EQ(all.routes[2].action.redirect, "https");
-    EXPECT_TRUE(all.routes[2].servers.empty());
+    EXPECT_EQ(all.pools[0].servers, (Members{{kOne, 3}}));
+    EXPECT_EQ(all.pools[1].servers, (Members{{kOne, 3}, {kTwo, 1}}));
+    EXPECT_EQ(all.routes[2].action, model::RouteAction(model::Redirect{"https"}));
+    EXPECT_EQ(all.pools.size(), 2U);
 }
 
 TEST_F(Proxied, GiveARouteWithoutServersTheSorryServer) {
     say(kOne, false);
     say(kTwo, true);
-    EXPECT_EQ(service_config().routes[0].servers, (Members{{kSorry, 1}}));
-    EXPECT_EQ(service_config().routes[1].servers, (Members{{kTwo, 1}}));
+    EXPECT_EQ(service_config().pools[0].servers, (Members{{kSorry, 1}}));
+    EXPECT_EQ(service_config().pools[1].servers, (Members{{kTwo, 1}}));
 }
 
 // Route 0 has kOne and the backup kSpare. Route 1 has kTwo and the same backup.
@@ -81,15 +84,15 @@ struct ProxiedRoutes : Proxied {
     ProxiedRoutes() {
         site().servers = {server("10.0.0.1:80"), server("10.0.0.2:80"), server("10.0.0.3:80")};
         site().servers[2].tier = 1;
-        site().routes = {route("a.org", {kOne, kSpare}), route("b.org", {kTwo, kSpare})};
-        site().routes[0].action.sticky_cookie = "to";
+        engine::set_routes(site(), {route("a.org", {kOne, kSpare}), route("b.org", {kTwo, kSpare})});
+        site().routes[0].action = model::ToPool{0, "to"};
         reload();
         for (const auto& each : {kOne, kTwo, kSpare})
             say(each, true);
     }
     model::VirtualService& site() { return config_.services[0]; }
     void reload() { engine_.configure(now_, config_, changes_); }
-    Members members(std::size_t route) { return service_config().routes.at(route).servers; }
+    Members members(std::size_t route) { return service_config().pools.at(route).servers; }
     engine::ServerState state(std::size_t server) { return engine_.service("site")->servers.at(server).state; }
     void take_out(const Endpoint& server, engine::Admin mode, std::optional<Time> deadline = {}) {
         engine_.set_admin(now_, {"site", server}, engine::AdminOverride{mode, "", {}, deadline}, changes_);
@@ -106,6 +109,7 @@ struct ProxiedRoutes : Proxied {
                 changes_);
         }
     }
+    const proxy::Member kDraining{.address = kOne, .weight = 0, .has_sessions = true};
     const Endpoint kSpare = *parse_endpoint("10.0.0.3:80");
     model::Config config_ = engine_.config();
 };
@@ -128,7 +132,7 @@ TEST_F(ProxiedRoutes, only_the_route_that_needs_the_backup_uses_it) {
 
 TEST_F(ProxiedRoutes, each_route_needs_the_quorum_or_all_its_servers) {
     site().quorum = 2;
-    site().routes[1].servers = {kTwo};
+    site().pools[1].servers = {kTwo};
     reload();
     EXPECT_EQ(members(0), (Members{{kOne, 1}, {kSpare, 1}}));
     EXPECT_EQ(members(1), (Members{{kTwo, 1}}));
@@ -137,7 +141,7 @@ TEST_F(ProxiedRoutes, each_route_needs_the_quorum_or_all_its_servers) {
     EXPECT_EQ(members(1), (Members{{kTwo, 1}}));
     EXPECT_EQ(state(3), engine::ServerState::sorry);
     EXPECT_TRUE(engine_.service("site")->has_quorum);
-    EXPECT_EQ(engine_.service("site")->reason, "2 of 3 servers up, no quorum in 1 of 2 routes");
+    EXPECT_EQ(engine_.service("site")->reason, "2 of 3 servers up, no quorum in 1 of 2 pools");
     take_out(kSorry, engine::Admin::disabled);
     EXPECT_EQ(members(0), (Members{{kSpare, 1}})) << "better than nothing";
 }
@@ -148,6 +152,7 @@ TEST_F(ProxiedRoutes, a_route_keeps_its_hysteresis_across_a_reload) {
     reload();
     say(kOne, false);
     std::swap(site().routes[0], site().routes[1]);
+    merge_pools(site());
     reload();
     EXPECT_EQ(members(1), (Members{{kSpare, 1}}));
     say(kSpare, false);
@@ -159,7 +164,7 @@ TEST_F(ProxiedRoutes, a_drain_has_sessions_until_its_deadline) {
     for (const auto& each : {kOne, kTwo})
         take_out(each, engine::Admin::draining, now_ + std::chrono::seconds(300));
     wait(299);
-    EXPECT_EQ(members(0), (Members{{kOne, 0}, {kSpare, 1}}));
+    EXPECT_EQ(members(0), (Members{kDraining, {kSpare, 1}}));
     EXPECT_EQ(state(0), engine::ServerState::draining);
     EXPECT_EQ(state(1), engine::ServerState::drained) << "its route has no cookie";
     wait(1);
@@ -171,7 +176,7 @@ TEST_F(ProxiedRoutes, a_drain_without_a_deadline_ends_when_its_sessions_are_sile
     take_out(kOne, engine::Admin::draining);
     wait(50);
     wait(55, 1);
-    EXPECT_EQ(members(0), (Members{{kOne, 0}, {kSpare, 1}}));
+    EXPECT_EQ(members(0), (Members{kDraining, {kSpare, 1}}));
     wait(10, 1);
     EXPECT_EQ(members(0), (Members{{kSpare, 1}}));
     EXPECT_EQ(state(0), engine::ServerState::drained);
@@ -180,7 +185,7 @@ TEST_F(ProxiedRoutes, a_drain_without_a_deadline_ends_when_its_sessions_are_sile
 TEST_F(ProxiedRoutes, sessions_end_when_the_server_fails_or_is_disabled) {
     say(kSpare, false);
     take_out(kOne, engine::Admin::draining);
-    EXPECT_EQ(members(0), (Members{{kOne, 0}, {kSorry, 1}}));
+    EXPECT_EQ(members(0), (Members{kDraining, {kSorry, 1}}));
     say(kOne, false);
     EXPECT_EQ(members(0), (Members{{kSorry, 1}}));
     say(kOne, true);
@@ -195,14 +200,17 @@ TEST_F(Proxied, AreNotInTheTableOfTheKernel) {
     // With routes, without, and with them again.
     auto config = engine_.config();
     auto routes = std::exchange(config.services[0].routes, {});
+    auto pools = std::exchange(config.services[0].pools, {});
     engine_.configure(now_, config, changes_);
     EXPECT_EQ(engine::dests(engine_, engine::kVip), "10.0.0.1:80=3 10.0.0.2:80=0");
     config.services[0].routes = routes;
+    config.services[0].pools = pools;
     engine_.configure(now_, config, changes_);
     EXPECT_EQ(engine::dests(engine_, engine::kVip), "absent");
     // Removed servers and services leave nothing behind: the proxy ends their connections.
     config.services[0].routes.pop_back();
     config.services[0].routes.pop_back();
+    config.services[0].pools.pop_back();
     config.services[0].servers.pop_back();
     engine_.configure(now_, config, changes_);
     EXPECT_EQ(engine_.services()[0].servers.size(), 2U) << "one, and the sorry server";
@@ -218,7 +226,7 @@ TEST_F(Proxied, RequestsDoNotHoldUpADrainAfterTheRoutesHaveGone) {
     const auto requests = [](const std::string&, const Endpoint&) { return engine::Engine::RequestCount{5, 5}; };
     EXPECT_TRUE(engine_.on_proxy(now_, requests, changes_));
     auto config = engine_.config();
-    config.services[0].routes.clear();
+    engine::set_routes(config.services[0], {});
     engine_.configure(now_, config, changes_);
     const auto kernel = engine_.desired();
     engine_.on_kernel(now_, kernel, changes_);
@@ -242,7 +250,7 @@ TEST_F(Proxied, late_binding_puts_the_service_into_the_kernel_and_no_reload_take
     EXPECT_EQ(engine_.desired().at(key).settings.scheduler, "none");
 
     config.services[0].servers.pop_back();
-    config.services[0].routes[1].servers = {kOne};
+    config.services[0].pools[1].servers = {kOne};
     reload(model::LateBindingMode::off);
     EXPECT_FALSE(service_config().binds_late);
     EXPECT_EQ(engine_.desired().at(key).settings.flags, ipvs::kLate | ipvs::kLateClosed);
@@ -262,7 +270,7 @@ TEST_F(Proxied, TcpConnectionsEndWhenIpvsWouldLoseThem) {
     using namespace std::chrono_literals;
     auto config = engine_.config();
     auto& site = config.services[0];
-    site.routes.clear();
+    engine::set_routes(site, {});
     site.forward = model::Forward::proxy;
     site.scheduler = "sed";
     site.on_failure = model::OnFailure::remove;
@@ -270,14 +278,14 @@ TEST_F(Proxied, TcpConnectionsEndWhenIpvsWouldLoseThem) {
     engine_ = {};
     engine_.configure(now_, config, changes_);
     const auto deadline = [this](const Endpoint& of) { return service_config().deadlines.at(proxy::stats_key(of)); };
-    EXPECT_EQ(service_config().routes.at(0).scheduling.method, proxy::Scheduling::Method::wlc);
+    EXPECT_EQ(service_config().pools.at(0).scheduling.method, proxy::Scheduling::Method::wlc);
     EXPECT_EQ(deadline(kOne), Time::max()) << "a former process may have connections";
     say(kOne, false);
     EXPECT_EQ(deadline(kOne), Time{});
     EXPECT_EQ(deadline(kSorry), Time::max());
     say(kTwo, true);
     EXPECT_EQ(deadline(kSorry), Time{});
-    EXPECT_EQ(service_config().routes[0].servers, (Members{{kTwo, 1}}));
+    EXPECT_EQ(service_config().pools[0].servers, (Members{{kTwo, 1}}));
     site.servers.pop_back();
     engine_.configure(now_, config, changes_);
     EXPECT_EQ(deadline(kTwo), now_ + site.drain_timeout);
@@ -286,7 +294,7 @@ TEST_F(Proxied, TcpConnectionsEndWhenIpvsWouldLoseThem) {
 
 struct ProxiedLate : Proxied {
     ProxiedLate() {
-        config_.services[0].routes = {route("", {kOne, kTwo})};
+        engine::set_routes(config_.services[0], {route("", {kOne, kTwo})});
         config_.services[0].routes[0].match.snis = {"a.org"};
         engine_.on_late_binding(now_, Family::ipv4, engine::LateBindingSupport::all, changes_);
         engine_.on_own_addresses(now_, {Prefix{kSorry.address, 24}}, changes_);
@@ -336,7 +344,7 @@ TEST_F(ProxiedLate, a_refused_client_takes_no_server_from_the_others) {
     say(kTwo, true);
     const ipvs::AddressKey key{model::Protocol::tcp, *parse_endpoint(engine::kVip)};
     EXPECT_FALSE(engine_.on_failure(now_, {key, {kOne}, ipvs::Failure::refused, 1}, changes_).empty());
-    EXPECT_EQ(service_config().routes[0].servers, (Members{{kOne, 3}, {kTwo, 1}}));
+    EXPECT_EQ(service_config().pools[0].servers, (Members{{kOne, 3}, {kTwo, 1}}));
 }
 
 }  // namespace

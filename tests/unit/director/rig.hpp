@@ -57,6 +57,8 @@ public:
     std::vector<std::string> warnings;
     ipvs::Table foreign;  // the entries of other programs
     HostFacts host;
+    std::string looked_up = "10.0.0.1";  // the address of every host name
+    proxy::PoolChanges pools;            // the latest changes
     bool runs_trials = true;
 
 private:
@@ -72,6 +74,7 @@ private:
                                              .is_table_settled = true,
                                              .has_caught_up = true,
                                              .routers_run = true});
+        if (!out.pools.empty()) pools = out.pools;
         for (const auto& effect : out.effects)
             carry_out(effect);
         if (std::exchange(stored_, desired().handoff->serial) != desired().handoff->serial)
@@ -89,7 +92,7 @@ private:
         if (std::holds_alternative<ReadTable>(effect)) director.handle(now, TableFound{foreign});
         if (const auto* lookup = std::get_if<LookUp>(&effect))
             director.handle(
-                now, Resolved{lookup->key, {.output = runner::print_answer({{{*IpAddress::parse("10.0.0.1")}}, 30})}});
+                now, Resolved{lookup->key, {.output = runner::print_answer({{{*IpAddress::parse(looked_up)}}, 30})}});
         if (const auto* line = std::get_if<LogWarning>(&effect)) warnings.push_back(line->warning.message);
         if (const auto* reply = std::get_if<Reply>(&effect)) answer_ = reply->answer;
     }

@@ -6,10 +6,19 @@
 #include <vector>
 
 #include "lvsd/engine/engine.hpp"
+#include "lvsd/model/pools.hpp"
 
 namespace lvs::engine {
 
 inline constexpr const char* kVip = "192.0.2.10:80";
+
+inline void set_routes(model::VirtualService& service, const std::vector<model::RouteEntry>& entries) {
+    service.routes.clear();
+    service.pools.clear();
+    for (const auto& entry : entries)
+        add_route(service, entry);
+    merge_pools(service);
+}
 
 inline model::Check tcp_check(std::uint16_t port = 0) {
     model::Check check;

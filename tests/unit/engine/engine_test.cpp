@@ -40,14 +40,14 @@ Engine two_servers(model::OnFailure on_failure = model::OnFailure::weight0) {
 
 TEST(Engine, AServiceThatOnlyRedirectsIsUpAndHasItsQuorum) {
     auto web = service("web", kVip, {});
-    web.routes.emplace_back().action.redirect = "https";
+    web.routes.emplace_back().action = model::Redirect{"https"};
     Engine engine;
     Changes changes;
     engine.configure(at(0s), config_of({web}), changes);
     EXPECT_THAT(words(changes), ElementsAre("web down>up"));
     EXPECT_TRUE(engine.service_list().front()->has_quorum);
 
-    web.routes.emplace_back().match.paths = {"/api/"};  // with an empty group of servers
+    add_route(web, {.route = {.match = {.paths = {"/api/"}}}});  // with an empty group of servers
     changes.clear();
     engine.configure(at(1s), config_of({web}), changes);
     EXPECT_THAT(words(changes), ElementsAre("web up>down"));

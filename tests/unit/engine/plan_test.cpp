@@ -256,7 +256,7 @@ TEST_F(AddressPlan, AServiceThatFollowsAnotherRouterIsNoticed) {
     back.vrid = Vrid::of(7);
     before.routers.push_back(back);
     auto& site = before.services.front();
-    site.routes.emplace_back().servers = {site.servers.front().address};
+    add_route(site, {.pool = {.servers = {site.servers.front().address}}});
     site.active = model::Active::master;
     site.router = "front";
     start(before);
@@ -278,7 +278,7 @@ TEST_F(PlanTest, TheEndOfTheSorryServerIsNoticed) {
 
 TEST_F(PlanTest, TheLastCertificateNeedsForce) {
     auto site = web({server("10.0.0.1:80")});
-    site.routes.emplace_back().servers = {site.servers.front().address};
+    add_route(site, {.pool = {.servers = {site.servers.front().address}}});
     const auto plain = config_of({site});
     site.certificates = {"/etc/lvsd/site.pem"};
     start(config_of({site}));
@@ -287,7 +287,7 @@ TEST_F(PlanTest, TheLastCertificateNeedsForce) {
 
 TEST_F(PlanTest, TheCertificateOfARouteNeedsForce) {
     auto site = web({server("10.0.0.1:80")});
-    site.routes.emplace_back().servers = {site.servers.front().address};
+    add_route(site, {.pool = {.servers = {site.servers.front().address}}});
     site.routes.back().match.hosts = {"shop.test"};
     site.certificates = {"/etc/lvsd/site.pem"};
     start(config_of({site}));
@@ -341,12 +341,13 @@ TEST_F(AddressPlan, ANewTrackerOfAServiceWithoutQuorumNeedsForce) {
 
 TEST_F(PlanTest, AServerThatLeavesOneOfItsRoutesIsNoticed) {
     auto site = web({server("10.0.0.1:80"), server("10.0.0.2:80")});
-    site.routes.resize(2);
-    site.routes[0].servers = {site.servers[0].address, site.servers[1].address};
-    site.routes[1].servers = {site.servers[1].address};
+    add_route(site, {});
+    add_route(site, {});
+    site.pools[0].servers = {site.servers[0].address, site.servers[1].address};
+    site.pools[1].servers = {site.servers[1].address};
     site.routes[1].match.paths = {"/api/"};
     start(config_of({site}));
-    std::swap(site.routes[0].servers, site.routes[1].servers);
+    std::swap(site.pools[0].servers, site.pools[1].servers);
     EXPECT_EQ(make_plan(now, engine, config_of({site}), {kernel, owned}).notice,
               "Clients would notice: requests for the default route reach other servers.");
 }

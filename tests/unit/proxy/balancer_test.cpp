@@ -19,13 +19,13 @@ using testing::StartsWith;
 using Ending = Connection::Ending;
 
 const Endpoint kServer{IpAddress::from_v4(0x0a000001), 80}, kSecondServer{IpAddress::from_v4(0x0a000002), 80};
-const std::vector<Route> kRoutes{
+const std::vector<TestRoute> kRoutes{
     {.servers = {{kServer, 1}}},
-    {.match = {.hosts = {"old.org"}}, .action = {.redirect = "https"}},
+    {.match = {.hosts = {"old.org"}}, .action = model::Redirect{"https"}},
     {.match = {.hosts = {"two.org"}}, .servers = {{kServer, 1}, {kSecondServer, 1}}},
     {.match = {.hosts = {"rules.org"}},
      .servers = {{kServer, 1}},
-     .action = {.sticky_cookie = "to"},
+     .action = model::ToPool{.sticky_cookie = "to"},
      .rules = {.request = {{"Host: in", "X-Forwarded-Proto: https"}, {"A: 2"}, {"x-forwarded-for"}},
                .response = {{"B: 2"}, {}, {"Server"}}},
      .settings = {.timeout = 5s, .max_body = 4}}};
@@ -36,7 +36,7 @@ const std::string kUpgrade = "Connection: upgrade\r\nUpgrade: websocket\r\n\r\n"
 const std::string kSwitch = "HTTP/1.1 101 Switching Protocols\r\n" + kUpgrade;
 
 struct Http1Proxy : testing::Test, Rig {
-    Http1Proxy() : Rig({Mode::http, kRoutes}) {}
+    Http1Proxy() : Rig(config_with(Mode::http, kRoutes)) {}
     // Returns what a server has got, which becomes `server`.
     std::string served() {
         for (auto* each : servers)
@@ -459,7 +459,7 @@ TEST_F(Http1Proxy, closes_the_connections_of_a_removed_address_when_they_are_idl
 // ---- tunnels ------------------------------------------------------------------------------------------------
 
 TEST(TlsTunnel, passes_every_byte_on) {
-    Rig rig(ServiceConfig(Mode::tls, {{{.hosts = {"www.example.org"}}, {{kServer, 1}}}}));
+    Rig rig(config_with(Mode::tls, {{{.hosts = {"www.example.org"}}, {{kServer, 1}}}}));
     const auto hello = "\x16\x03\x01\x00\x47\x01\x00\x00\x43\x03\x03"s + std::string(32, 'r') +
                        "\x00\x00\x02\x13\x01\x01\x00"s + "\x00\x18\x00\x00\x00\x14\x00\x12\x00\x00\x0f"s +
                        "www.example.org";
@@ -489,7 +489,7 @@ TEST(TcpTunnel, waits_as_long_as_its_ends_do) {
     model::ProxySettings settings;
     settings.stream_timeout = {};
     settings.access_log = AccessLog::text;
-    Rig rig(ServiceConfig(Mode::tcp, {{{}, {{kServer, 1, 0, 1}}}}, settings));
+    Rig rig(config_with(Mode::tcp, {{{}, {{kServer, 1, 0, {1}}}}}, settings));
     rig.memory->slots[1].deadline = Time::max();
     auto& client = rig.connect();
     auto& server = *rig.servers.at(0);

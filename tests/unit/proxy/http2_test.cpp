@@ -20,10 +20,10 @@ protected:
     // The server of /full takes one request at a time, and that of /h2 speaks HTTP/2.
     static ServiceConfig config() {
         const Endpoint address{IpAddress::from_v4(1), 80};
-        std::vector<Route> routes{
-            {{}, {{address}}}, {{.paths = {"/full"}}, {{address, 1, 1, 1}}}, {{.paths = {"/h2"}}, {{address}}}};
+        std::vector<TestRoute> routes{
+            {{}, {{address}}}, {{.paths = {"/full"}}, {{address, 1, 1, {1}}}}, {{.paths = {"/h2"}}, {{address}}}};
         routes[2].settings.server_protocol = model::ServerProtocol::http2;
-        return {Mode::http, routes};
+        return config_with(Mode::http, routes);
     }
     Http2Proxy() : Rig(config()) {
         memory->used_rows = 1;

@@ -7,6 +7,7 @@
 #include <cstring>
 
 #include "ipvs/kmod/uapi/lvsd_ipvs.h"
+#include "tests/unit/proxy/rig.hpp"
 
 namespace lvs::proxy {
 namespace {
@@ -14,8 +15,8 @@ namespace {
 TEST(LateDefault, TakesOtherNamesAndNone) {
     using namespace std::string_literals;
     const auto named = *parse_endpoint("10.0.0.1:443"), rest = *parse_endpoint("10.0.0.2:443");
-    ServiceConfig config(Mode::tls,
-                         {{.match = {.hosts = {"a.org"}}, .servers = {{named}}}, {.match = {}, .servers = {{rest}}}});
+    auto config = config_with(
+        Mode::tls, {{.match = {.hosts = {"a.org"}}, .servers = {{named}}}, {.match = {}, .servers = {{rest}}}});
     const auto body = "\x03\x03"s + std::string(32, 'r') + "\x00\x00\x02\x13\x01\x01\x00"s;
     const auto with_name =
         "\x16\x03\x01\x00\x3d\x01\x00\x00\x39"s + body + "\x00\x0e\x00\x00\x00\x0a\x00\x08\x00\x00\x05"s;
@@ -24,15 +25,15 @@ TEST(LateDefault, TakesOtherNamesAndNone) {
          {std::pair(with_name + "a.org", named), {with_name + "b.org", rest}, {without, rest}}) {
         BindRequest bind_request;
         bind_request.bytes = hello;
-        EXPECT_EQ(LateBinder().decide(Time{}, config, bind_request).value().server, server);
+        EXPECT_EQ(LateBinder().decide(*map_memory(), Time{}, config, bind_request).value().server, server);
     }
 }
 
 struct LateChoice : testing::Test {
     static ServiceConfig config_of(const Endpoint& one, const Endpoint& two) {
-        Route sticky{.match = {.paths = {"/shop/"}}, .servers = {{one}}};
-        sticky.action.sticky_cookie = "server";
-        return {Mode::http, {{.match = {.paths = {"/"}}, .servers = {{one}, {two}}}, sticky}};
+        TestRoute sticky{.match = {.paths = {"/shop/"}}, .servers = {{one}}};
+        sticky.action = model::ToPool{.sticky_cookie = "server"};
+        return config_with(Mode::http, {{.match = {.paths = {"/"}}, .servers = {{one}, {two}}}, sticky});
     }
     // "more", "mine" or the server.
     std::string verdict(std::string_view bytes, std::vector<Endpoint> failed = {}) {
@@ -40,7 +41,7 @@ struct LateChoice : testing::Test {
         bind_request.serial = ++serial_;
         bind_request.failed = std::move(failed);
         bind_request.bytes = bytes;
-        const auto out = binder_.decide(now_, config_, bind_request);
+        const auto out = binder_.decide(*map_memory(), now_, config_, bind_request);
         return !out ? "more" : out->server ? to_string(*out->server) : "mine";
     }
     bool is_used(const Endpoint& server) {

@@ -10,6 +10,32 @@
 
 namespace lvs::proxy {
 
+// A route with a pool of its own.
+struct TestRoute {
+    model::RouteMatch match{};
+    std::vector<Member> servers{};
+    model::RouteAction action{};
+    model::PathChange path{};
+    model::Rules rules{};
+    model::RouteSettings settings{};
+    Scheduling scheduling{};
+    std::string name{};
+};
+
+inline ServiceConfig config_with(Mode mode, std::vector<TestRoute> given, model::ProxySettings settings = {}) {
+    std::vector<Route> routes;
+    std::vector<PoolConfig> pools;
+    for (auto& each : given) {
+        if (auto* to = std::get_if<model::ToPool>(&each.action)) {
+            to->pool = static_cast<std::uint32_t>(pools.size());
+            pools.push_back(
+                {.id = to->pool, .part = pool_key(each.name), .scheduling = each.scheduling, .servers = each.servers});
+        }
+        routes.push_back({each.match, each.action, each.path, each.rules, each.settings, each.name});
+    }
+    return {mode, routes, pools, std::move(settings)};
+}
+
 class Rig {
 public:
     struct Peer {

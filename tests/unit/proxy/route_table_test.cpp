@@ -7,8 +7,6 @@
 #include <map>
 #include <random>
 
-#include "lvsd/proxy/pool.hpp"
-
 namespace lvs::proxy {
 namespace {
 
@@ -183,38 +181,6 @@ TEST(RouteTable, follows_the_order_of_precedence_for_random_routes) {
             ASSERT_EQ(table.find({head, head.path()}).route, expected) << head.host << head.target;
         }
     }
-}
-
-Endpoint at(std::uint16_t port) {
-    return {IpAddress::from_v4(0x0a000001), port};
-}
-
-TEST(Pool, gives_each_server_its_share_without_bursts) {
-    Pool pool({{at(1), 5}, {at(2), 1}, {at(3), 0}, {at(4), 2}});
-    std::map<int, int> count;
-    int in_a_row = 0, last = 0;
-    for (int i = 0; i < 80; ++i) {
-        const int port = pool.choose()->address.port;
-        ++count[port];
-        in_a_row = port == last ? in_a_row + 1 : 1;
-        last = port;
-        EXPECT_LE(in_a_row, 3);
-    }
-    EXPECT_EQ(count, (std::map<int, int>{{1, 50}, {2, 10}, {4, 20}}));
-}
-
-TEST(Pool, finds_a_draining_server_but_never_chooses_it) {
-    Pool pool({{at(1), 0}, {at(2), 1}});
-    EXPECT_NE(pool.find(stats_key(at(1))), nullptr);
-    EXPECT_EQ(pool.choose()->address, at(2));
-    EXPECT_EQ(pool.choose({at(2)}), nullptr);
-}
-
-TEST(Pool, avoids_servers_that_failed) {
-    Pool pool({{at(1), 100}, {at(2), 1}});
-    EXPECT_EQ(pool.choose({at(1)})->address, at(2));
-    EXPECT_EQ(pool.choose({at(1), at(2)}), nullptr);
-    EXPECT_EQ(Pool({{at(1), 0}}).choose(), nullptr);
 }
 
 }  // namespace

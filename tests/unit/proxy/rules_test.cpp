@@ -24,16 +24,16 @@ model::Networks networks(const std::string& text) {
 }
 
 Member member(std::uint16_t number) {
-    return {.address = {IpAddress::from_v4(0x0a000000U + number), 80}, .slot = number};
+    return {.address = {IpAddress::from_v4(0x0a000000U + number), 80}, .slots = {number}};
 }
 
 struct Site : Rig {
-    explicit Site(std::vector<Route> routes, model::ProxySettings settings = {})
+    explicit Site(std::vector<TestRoute> routes, model::ProxySettings settings = {})
         : Rig(config_of(std::move(routes), std::move(settings))) {}
-    static ServiceConfig config_of(std::vector<Route> routes, model::ProxySettings settings) {
+    static ServiceConfig config_of(std::vector<TestRoute> routes, model::ProxySettings settings) {
         for (auto& route : routes)
-            if (route.servers.empty() && route.action.takes_servers()) route.servers = {member(1)};
-        return {Mode::http, routes, std::move(settings)};
+            if (route.servers.empty()) route.servers = {member(1)};
+        return config_with(Mode::http, routes, std::move(settings));
     }
     // Returns the status. `seen` is the head that a server got, and `got` the response.
     int get(const std::string& target, const std::string& fields = "", const char* from = "192.0.2.7",
@@ -59,7 +59,7 @@ struct Site : Rig {
 };
 
 TEST(Paths, reach_the_server_as_they_were_matched) {
-    Site site(std::vector<Route>(1));
+    Site site(std::vector<TestRoute>(1));
     for (const auto& [written, normal] :
          std::map<std::string, std::string>{{"//a//b/", "/a/b/"},
                                             {"/%61%7e/%2D", "/a~/-"},
@@ -101,7 +101,7 @@ TEST(Paths, stay_as_they_are_when_normalised_again) {
 TEST(Paths, meet_the_rules_of_every_route_that_a_server_could_take_them_for) {
     Site site({{},
                {.match = {.paths = {"/admin/"}}, .rules = {.allow = networks("10.0.0.0/8")}},
-               {.match = {.paths = {"/off/"}}, .action = {.respond = 404}}});
+               {.match = {.paths = {"/off/"}}, .action = model::Respond{.status = 404}}});
     for (const auto* path : {"/admin/", "//admin/", "/%61dmin/", "/x/../admin/", "/admin%2Fx", "/admin;a/x"}) {
         EXPECT_EQ(site.get(path), 403) << path;
         EXPECT_EQ(site.get(path, "", "10.1.1.1"), 200) << path;
@@ -111,11 +111,10 @@ TEST(Paths, meet_the_rules_of_every_route_that_a_server_could_take_them_for) {
 }
 
 TEST(Actions, strip_and_rewrite_the_path_and_keep_the_query) {
-    Site site(
-        {{.match = {.paths = {"/s/"}, .prefixes = {"/p"}}, .action = {.strips_prefix = true}},
-         {.match = {.paths = {"/old/"}}, .action = {.rewrite = "/new/"}},
-         {.match = {.paths = {"/u/"}, .regex = "^/u/([0-9]+)(/.*)?$"}, .action = {.rewrite = "/user${2}?id=${1}"}},
-         {.action = {.rewrite = "/${host}${path}"}}});
+    Site site({{.match = {.paths = {"/s/"}, .prefixes = {"/p"}}, .path = {.strips_prefix = true}},
+               {.match = {.paths = {"/old/"}}, .path = {.rewrite = "/new/"}},
+               {.match = {.paths = {"/u/"}, .regex = "^/u/([0-9]+)(/.*)?$"}, .path = {.rewrite = "/user${2}?id=${1}"}},
+               {.path = {.rewrite = "/${host}${path}"}}});
     for (const auto& [written, rewritten] : std::map<std::string, std::string>{{"/s/a?q", "/a?q"},
                                                                                {"/s/", "/"},
                                                                                {"/p", "/"},
@@ -135,13 +134,14 @@ TEST(Actions, answer_without_a_server) {
     settings.rules.pages = {model::parse_error_page(404, "", "<p>gone").value(),
                             model::parse_error_page(403, "", "no").value()};
     Site site({{.match = {.paths = {"/r/"}},
-                .action = {.redirect = "https://b.org${path}${query}", .redirect_status = 307, .strips_prefix = true}},
+                .action = model::Redirect{"https://b.org${path}${query}", 307},
+                .path = {.strips_prefix = true}},
                {.match = {.paths = {"/ok"}},
-                .action = {.respond = 200, .body = "{}"},
+                .action = model::Respond{.status = 200, .body = "{}"},
                 .rules = {.response = {{"Content-Type: application/json"}}}},
-               {.match = {.paths = {"/empty"}}, .action = {.respond = 204}},
+               {.match = {.paths = {"/empty"}}, .action = model::Respond{.status = 204}},
                {.match = {.paths = {"/own"}},
-                .action = {.respond = 403},
+                .action = model::Respond{.status = 403},
                 .rules = {.pages = {model::parse_error_page(403, "/f",
                                                             "HTTP/1.0 410 Gone\r\nConnection: close\r\nB: 1\r\n\r\nx")
                                         .value()}}}},
@@ -296,14 +296,14 @@ TEST(Schedulers, hash_a_part_of_the_request_or_take_the_least_busy_server) {
     }
 }
 
-TEST(Counts, tell_the_responses_and_failures_of_each_server_in_a_route) {
+TEST(Counts, tell_the_responses_and_failures_of_each_server_in_a_pool) {
     Site site({{.name = "r"}});
     site.get("/", "", "192.0.2.7", false);
     site.pass(2s);
     site.send(*site.servers.back(), "HTTP/1.1 500 Oops\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
     site.refuses = true;
     EXPECT_EQ(site.get("/"), 503);
-    const auto& counts = site.service->counts[stats_key(stats_key("r"), stats_key(member(1).address))];
+    const auto& counts = site.service->counts[stats_key(pool_key("r"), stats_key(member(1).address))];
     EXPECT_EQ(counts.responses, (std::array<std::uint64_t, 6>{1, 0, 0, 0, 0, 1}));
     EXPECT_EQ(counts.duration.seconds, 2);
 }

@@ -43,15 +43,15 @@ TEST(Limits, GiveAFreePlaceToTheOldestRequestOfAnyWorker) {
     const auto memory = map_memory();
     memory->used_rows = 2;
     Limits one(*memory, 0), two(*memory, 1);
-    const Member server{.address = {}, .limit = 1, .slot = 7};
+    const Member server{.address = {}, .limit = 1, .slots = {7}};
     EXPECT_TRUE(one.take(server, Time(1s)));
     EXPECT_FALSE(two.take(server, Time(2s)));
-    two.wait(7, Time(2s));
-    one.give_back(7);
+    two.wait({7}, Time(2s));
+    one.give_back({7});
     EXPECT_FALSE(one.take(server, Time(3s)));
     EXPECT_TRUE(two.take(server, Time(2s)));
     two.forget_waiting();
-    two.give_back(7);
+    two.give_back({7});
     EXPECT_TRUE(one.take(server, Time(3s)));
 }
 

@@ -29,11 +29,12 @@ const wire::Put kPut{.service = 7,
                                   Duration(5),
                                   "page"},
                      .tls = wire::Tls{{model::TlsVersion::v1_3, "ECDHE"}, {{"one", {"a.org"}}, {"two"}}},
-                     .routes = {{{.hosts = {"*.example.org"}, .paths = {"/a/"}}, {{*parse_endpoint("10.0.0.1:80"), 3}}},
-                                {{}, {}, {.redirect = "https"}}}};
+                     .routes = {{{.hosts = {"*.example.org"}, .paths = {"/a/"}}}, {{}, model::Redirect{"https"}}},
+                     .pools = {{.group = "web", .servers = {{*parse_endpoint("10.0.0.1:80"), 3}}}}};
 
 TEST(ProxyWire, ReadsWhatItWrites) {
-    for (const wire::Command& command : {wire::Command(kPut), wire::Command(wire::Drop{9})}) {
+    const wire::SetServers verdict{7, {{0, {{1, kPut.pools[0].servers[0]}}}}};
+    for (const wire::Command& command : {wire::Command(verdict), wire::Command(kPut), wire::Command(wire::Drop{9})}) {
         const auto bytes = wire::encode(command);
         EXPECT_EQ(*wire::decode_command(bytes), command);
         for (std::size_t size = 0; size < bytes.size(); ++size)
@@ -46,7 +47,7 @@ TEST(ProxyWire, ReadsWhatItWrites) {
 TEST(ProxyWire, ReassemblesLargeCommands) {
     auto large = kPut;
     for (std::uint16_t port = 1; port < 20'000; ++port)
-        large.routes[1].servers.push_back({{IpAddress(), port}, 1});
+        large.pools[0].servers.push_back({{IpAddress(), port}, 1});
     const auto pieces = wire::pieces(wire::encode(large));
     ASSERT_GT(pieces.size(), 2U);
     wire::Reassembler joiner;

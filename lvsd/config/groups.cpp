@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The settings of a [server_group] that all its users share. expand.cpp gives them its servers, checks and scheduler.
+#include <fmt/core.h>
+
+#include "lvsd/config/value.hpp"
+
+namespace lvs::config {
+
+ServerGroups read_groups(const Value& root) {
+    ServerGroups out;
+    const auto* section = find(std::get<Table>(root.data), "server_group");
+    const auto* groups = section != nullptr ? std::get_if<Table>(&section->value.data) : nullptr;
+    if (groups == nullptr) return out;
+    Report ignored("");
+    for (const auto& each : *groups) {
+        if (!std::holds_alternative<Table>(each.value.data)) continue;
+        auto& group = out[each.key];
+        group.name = each.key;
+        static_cast<void>(read_object(&group, model::group_members(), each.value, "", ignored));
+    }
+    return out;
+}
+
+void take_group(ServiceDraft& draft, const ServerGroups& groups, Report& report) {
+    const auto* names = draft.fields.get<std::vector<std::string>>("groups");
+    if (names == nullptr || names->size() != 1 || !groups.contains(names->front())) return;
+    const auto& group = groups.at(names->front());
+    if (group.persistence && group.persistence != draft.service.persistence)
+        report.add(draft.fields.place_of("persistence"),
+                   fmt::format("[server_group.{}] has another `persistence`; remove one of them", group.name));
+    if (needs_proxy(draft.service))
+        draft.service.group = group;
+    else if (group.persistence || group.queue_timeout)
+        report.warn(draft.fields.place_of("groups"),
+                    fmt::format("IPVS has no queue, and shares no persistent clients with other users of "
+                                "[server_group.{}]; see `forward = \"proxy\"`",
+                                group.name));
+}
+
+// A client has one entry for the group. A user that lacks the server in it would replace it.
+void validate_groups(const Draft& draft, Report& report) {
+    using Servers = std::set<ServerReference>;
+    std::map<std::pair<std::string, Family>, std::pair<Servers, Place>> first_users;
+    for (const auto& each : draft.services) {
+        const auto& service = each.service;
+        const auto compare = [&](const ServerGroup& group, const Servers& servers, Place place) {
+            const auto& first = first_users.try_emplace({group.name, service.family}, servers, place).first->second;
+            if (first.first == servers) return;
+            report.add(place, fmt::format("[server_group.{}] has `persistence`, but other servers here than on {}; "
+                                          "write all servers into the group, each with its port",
+                                          group.name, report.where(first.second, place)));
+        };
+        if (service.group.persistence) {
+            Servers servers;
+            for (const auto& server : each.servers)
+                servers.emplace(server.server.host, server.server.address);
+            compare(service.group, servers, each.fields.place_of("groups"));
+        }
+        for (std::size_t i = 0; i < each.routes.size(); ++i) {
+            const auto* pool = pool_of(service, service.routes[i]);
+            if (pool == nullptr || !pool->group.persistence) continue;
+            Servers servers;
+            for (const auto& server : pool->servers)
+                servers.emplace(server.host, server.endpoint());
+            compare(pool->group, servers, each.routes[i].place_of("group"));
+        }
+    }
+}
+
+}  // namespace lvs::config

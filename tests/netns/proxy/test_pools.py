@@ -1,0 +1,169 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Pools that routes and services share, and pools under overload. Everything runs on the loopback of one node."""
+
+import resource
+import socket
+import threading
+from collections import Counter
+from contextlib import ExitStack
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+import pytest
+
+from labkit.director import Director
+from labkit.waiting import wait_for
+from _scripted import NAT, PATIENCE, Http1
+
+LAB = {"size": "short"}
+
+WEB = '[virtual_service.web]\naddress = "127.0.0.1:80"\nqueue_timeout = "10m"\n'
+OTHER = '[virtual_service.other]\naddress = "127.0.0.1:81"\nqueue_timeout = "10m"\n'
+CHECK = 'check = { kind = "http", path = "/health", port = 8001, interval = "100ms", timeout = "100ms", rise = 1, fall = 1 }'
+ONE, TWO = '"127.0.0.1:8000"', '"127.0.0.2:8000"'
+
+
+class Origin(BaseHTTPRequestHandler):
+    """Server N has the address 127.0.0.N, and responds with N. It holds the path /hold until the test releases it."""
+
+    def do_GET(self):
+        site, number = self.server.site, self.connection.getsockname()[0][-1]
+        if self.path == "/hold":
+            site.held.append(number)
+            site.release.wait()
+        status = 500 if self.path == "/health" and site.is_sick else 200
+        self.wfile.write(f"HTTP/1.0 {status} X\r\nContent-Length: 1\r\n\r\n{number}".encode())
+
+    do_POST = do_GET
+
+
+class PoolSite:
+    def __init__(self, node, opened: ExitStack):
+        self.node, self.opened, self.director = node, opened, None
+        self.held, self.release, self.is_sick = [], threading.Event(), False
+        for port in (8000, 8001):
+            server = opened.enter_context(node.in_namespace(lambda: ThreadingHTTPServer(("", port), Origin)))
+            server.site = self
+            threading.Thread(target=server.serve_forever, args=(0.02,)).start()
+            opened.callback(server.shutdown)
+        opened.callback(self.release.set)
+
+    def start(self, config: str, workers: int = 1, host: str = "127.0.0.1") -> None:
+        self.director = Director(self.node, f'global.workers = {workers}\nmetrics.listen = "127.0.0.1:9650"\n{config}').start()
+        wait_for(lambda: self.ask(host=host).result().status == 200, 60, "the service answers")
+
+    def imported(self, text: str) -> str:
+        file = self.node.directory / "haproxy.cfg"
+        file.write_text("defaults\n mode http\n timeout connect 10m\n timeout client 10m\n timeout server 10m\n" + text)
+        return self.node.run(["lvsctl", "import", file]).stdout
+
+    def ask(self, path="/", port=80, host="127.0.0.1", source=None, **request) -> Http1:
+        client = Http1(self.node.in_namespace(lambda: socket.create_connection((host, port), PATIENCE, source and (source, 0))))
+        self.opened.callback(client.close)
+        return client.request(path=path, **request)
+
+    def wait_queues(self, **wanted) -> None:
+        def sums():
+            queues = [queue for service in self.director.status()["services"] for queue in service["queues"]]
+            return {name: sum(queue[name] for queue in queues) for name in wanted}
+        wait_for(lambda: sums() == wanted, PATIENCE, f"the queues have {wanted}")
+
+    def set_health(self, is_up: bool) -> None:
+        self.is_sick = not is_up
+        wait_for(lambda: ("down" not in self.director.servers("web").values()) == is_up, PATIENCE, "the verdict has come")
+
+
+def servers_of(clients) -> Counter:
+    return Counter(client.result().body.decode() for client in clients)
+
+
+@pytest.fixture
+def site(make_cluster):
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    with ExitStack() as opened:
+        yield PoolSite(make_cluster(NAT)["d1"], opened)
+
+
+def test_an_imported_backend_has_one_limit_and_one_server_for_a_client(site):
+    site.start(site.imported("""
+frontend outside
+ bind 127.0.0.1:80
+ use_backend sticky if { path_beg /login }
+ use_backend sticky if { hdr(x-cart) -m found }
+ default_backend limited
+frontend inside
+ bind 127.0.0.1:81
+ use_backend sticky if { path_beg /login }
+ default_backend limited
+backend sticky
+ stick-table type ip size 10k expire 30m
+ stick on src
+ server a 127.0.0.1:8000
+ server b 127.0.0.2:8000
+backend limited
+ server c 127.0.0.3:8000 maxconn 4
+"""), workers=2)
+    requests = [{"path": "/login"}, {"fields": {"x-cart": 1}}, {"path": "/login", "port": 81}]
+    used = {"".join(servers_of(site.ask(source=f"127.0.1.{i}", **each) for each in requests)) for i in range(1, 11)}
+    assert used == {"1", "2"}
+    clients = [site.ask("/hold", 80 + i % 2) for i in range(16)]
+    site.wait_queues(waiting=12)
+    assert len(site.held) <= 4
+    site.release.set()
+    assert servers_of(clients) == {"3": 16}
+
+
+def test_a_full_queue_is_shown_and_costs_another_service_nothing(site):
+    site.start(f"{WEB}upper_threshold = 2\nroutes = [{{ name = 'slow', servers = [{ONE}] }}]\n"
+               f"{OTHER}upper_threshold = 2\nforward = 'proxy'\nservers = [{TWO}]")
+    flood = [site.ask("/hold") for _ in range(2100)]
+    site.wait_queues(waiting=2048, rejected=50)
+    assert ["slow", "2048"] in [line.split()[:2] for line in site.director.screen("web").splitlines()]
+    assert 'lvsd_pool_queue_length{service="web",pool="slow"} 2048' in site.node.run(["curl", "-s", "127.0.0.1:9650/metrics"]).stdout
+    clients = [site.ask("/hold", 81) for _ in range(20)]
+    for client in clients:
+        client.link.shutdown(socket.SHUT_WR)
+    site.wait_queues(waiting=2066, rejected=50)
+    for client in flood:
+        client.close()
+    site.release.set()
+    assert servers_of(clients) == {"2": 20}
+
+
+def test_waiting_requests_avoid_a_failed_server_and_end_with_their_clients(site):
+    site.start(f"{WEB}upper_threshold = 1\nroutes = [{{ servers = [{{ address = {ONE}, {CHECK} }}, {TWO}] }}]")
+    clients = [site.ask("/hold") for _ in range(20)]
+    site.wait_queues(waiting=18)
+    site.set_health(False)
+    site.ask("/hold").close()
+    site.ask("/hold", method="POST", fields={"content-length": 9}).close()
+    site.wait_queues(waiting=18, abandoned=2)
+    site.release.set()
+    assert servers_of(clients) == {"1": 1, "2": 19}
+    assert len(site.held) == 20
+
+
+def test_a_small_weight_gets_its_share_while_another_pool_flaps(site):
+    site.start(f"{WEB}routes = [{{ servers = [{{ address = {ONE}, weight = 98 }}, {{ address = {TWO}, weight = 2 }}] }},"
+               f"{{ path = '/other', servers = ['127.0.0.3:8000'], {CHECK} }}]")
+    served = Counter()
+    for turn in range(5):
+        site.set_health(turn % 2 == 1)
+        served += servers_of(site.ask() for _ in range(10))
+    assert served == {"1": 49, "2": 1}
+
+
+def test_the_failover_scheduler_holds_where_the_proxy_stands_in_for_full_nat(site):
+    site.node.run(["ip", "address", "add", "2001:db8::10/128", "dev", "lo", "nodad"])
+    site.start('[virtual_service.web]\naddress = "[2001:db8::10]:80"\nforward = "fullnat"\nscheduler = "fo"\n'
+               f"servers = [{ONE}, {{ address = {TWO}, weight = 2 }}]", host="2001:db8::10")
+    assert servers_of(site.ask(host="2001:db8::10") for _ in range(10)) == {"2": 10}
+
+
+def test_idle_clients_of_one_service_lock_nobody_out_and_raise_an_alert(site, monkeypatch):
+    start, limit = site.node.start, ["prlimit", "--nofile=600:600", "setpriv", "--bounding-set", "-sys_resource"]
+    monkeypatch.setattr(site.node, "start", lambda name, command: start(name, [*limit, *command]))
+    site.start(f"{WEB}idle_timeout = '10m'\nroutes = [{{ respond = 200 }}]\n{OTHER}routes = [{{ servers = [{ONE}] }}]")
+    idle = [site.ask() for _ in range(200)]
+    wait_for(lambda: "more clients of web" in str(site.director.status()["daemon"]), PATIENCE, "the alert is raised")
+    assert servers_of([site.ask(port=81)]) == {"1": 1}
+    assert {client.result().status for client in idle} == {200}
