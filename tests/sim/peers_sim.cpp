@@ -119,9 +119,9 @@ private:
         }
     }
 
-    // Unknown to this version: a field, and more of a field that it knows.
+    // Unknown to this version: field 47 of Protocol Buffers, with two bytes.
     void add_news(std::vector<std::uint8_t>& bytes) const {
-        constexpr std::array<std::uint8_t, 5> kField{250, 2, 0, 1, 2};
+        constexpr std::array<std::uint8_t, 5> kField{250, 2, 2, 1, 2};
         if (bytes.size() + kField.size() > peers::kMaxMessage) return;
         bytes.insert(bytes.end(), kField.begin(), kField.end());
         peers::seal(bytes, key_);

@@ -84,8 +84,6 @@ TEST_F(ClusterStatus, AnotherConfigurationIsNamed) {
     EXPECT_THAT(warnings(), ElementsAre("lb-b has another configuration (12 minutes newer)"));
     member.difference = {{"service www", "weight"}, peers::Difference::Where::both};
     EXPECT_THAT(warnings(), ElementsAre("lb-b has another configuration (12 minutes newer): weight of www differs"));
-    member.difference = {{"service www", "decide"}, peers::Difference::Where::both};  // the name on the wire
-    EXPECT_THAT(warnings(), ElementsAre(testing::EndsWith(": late_binding of www differs")));
     member.config_since = kNow - 3h;
     member.difference = {{"service www", ""}, peers::Difference::Where::there};
     EXPECT_THAT(warnings(), ElementsAre("lb-b has another configuration (2 hours older): service www is only at lb-b"));

@@ -102,7 +102,8 @@ constexpr const char* kDrops = R"(table inet filter {
 })";
 
 bool can_load_rules() {
-    return rights::has_program("nft") && rights::enter_network_namespace();
+    if (!rights::has_program("nft") || !rights::enter_network_namespace()) return false;
+    return std::system(rights::with_sbin("ip link set lo up").c_str()) == 0;  // later tests run there, too
 }
 
 firewall::Ruleset loaded(const std::string& rules) {

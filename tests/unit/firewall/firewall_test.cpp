@@ -97,7 +97,7 @@ TEST_F(Firewall, NamesARuleThatRewritesAHeader) {
     if (!read_file("/proc/self/uid_map").value_or("").contains("4294967295"))
         GTEST_SKIP() << "the kernel may refuse such a rule in a user namespace";
     chain("input", "ip dscp set 5");
-    EXPECT_THAT(obstacle(), HasSubstr("can change"));
+    EXPECT_THAT(blocker(), HasSubstr("can change"));
 }
 
 TEST_F(Firewall, IgnoresEffectsThatThePacketsCannotReach) {
