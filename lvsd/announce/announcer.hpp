@@ -46,6 +46,7 @@ public:
     [[nodiscard]] peers::Membership membership() const {
         return table_ ? withdrawal_.membership() : peers::Membership::none;
     }
+    [[nodiscard]] std::string membership_reason() const { return withdrawal_.reason(); }
 
     // By service: "announced", as the status shows it. `failure`: why the routes could not be written.
     [[nodiscard]] std::map<std::string, std::string> shown(const engine::Engine& engine,

@@ -1,11 +1,16 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 lvs_apart(items.cpp)  # the other files must not see the templates of lvsd/cluster/schema.hpp
-lvs_library(lvs_director certificates.cpp commands.cpp derive.cpp director.cpp former_addresses.cpp full_nat.cpp handoff.cpp host_names.cpp items.cpp
-    named_checks.cpp phases.cpp proxy/outliers.cpp proxy/proxied_services.cpp reload.cpp replies.cpp self_check.cpp
-    address_conflicts.cpp choices.cpp closing.cpp cluster.cpp cluster_commands.cpp rollouts.cpp server_orders.cpp
-    cluster_agent.cpp cluster_requests.cpp handoff_writer.cpp
-    tls/acme_orders.cpp tls/derive.cpp tls/shared_files.cpp tls/ticket_keys.cpp tls/tls.cpp
+lvs_library(lvs_director director.cpp full_nat.cpp handoff.cpp handoff_writer.cpp items.cpp lifecycle.cpp output.cpp
+    addresses/address_conflicts.cpp addresses/announced_routes.cpp addresses/virtual_routers.cpp
+    cluster/choices.cpp cluster/cluster_agent.cpp cluster/cluster_requests.cpp cluster/server_orders.cpp
+    commands/commands.cpp commands/replies.cpp commands/server_commands.cpp
+    config/former_addresses.cpp config/host_monitor.cpp config/host_names.cpp config/running_config.cpp
+    health/health_monitor.cpp health/named_checks.cpp health/poller.cpp health/self_check.cpp
+    proxy/outliers.cpp proxy/proxied_services.cpp proxy/proxy_writer.cpp
+    reload/planner.cpp reload/reloader.cpp reload/rollouts.cpp
+    table/closing.cpp table/table_writer.cpp
+    tls/acme_orders.cpp tls/certificates.cpp tls/shared_files.cpp tls/ticket_keys.cpp tls/tls.cpp tls/tls_agent.cpp
     status/check_command.cpp status/failed_clients.cpp
     status/cluster_status.cpp status/event_of.cpp status/kernel_status.cpp status/snapshot.cpp status/traffic.cpp)
 target_link_libraries(lvs_director PUBLIC lvs_acme lvs_config lvs_engine lvs_state lvs_metrics lvs_peers lvs_checkers lvs_proxy

@@ -16,6 +16,7 @@
 #include "lvsd/announce/announcer.hpp"
 #include "lvsd/cluster/store.hpp"
 #include "lvsd/director/input.hpp"
+#include "lvsd/director/versioned.hpp"
 #include "lvsd/model/tracker_result.hpp"
 #include "lvsd/warden/warden.hpp"
 
@@ -42,19 +43,6 @@ struct Ending {
     bool is_restart = false;   // former proxy processes go on
     bool keeps_table = false;  // the IPVS entries, sync daemons and sysctls stay
     bool stops_table = false;  // lvsd has a table; the driver reports Observed::is_table_stopped
-};
-
-template <class T>
-struct Versioned {
-    T value{};
-    std::uint64_t generation = 0;  // rises with every new value
-    void set(T next) {
-        if (next != value) replace(std::move(next));
-    }
-    void replace(T next) {
-        value = std::move(next);
-        ++generation;
-    }
 };
 
 struct KernelSettings {

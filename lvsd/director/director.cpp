@@ -1,352 +1,206 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/director/director.hpp"
 
-#include <fmt/core.h>
-#include <algorithm>
-#include <utility>
+#include <variant>
 
-#include "lvsd/base/messages.hpp"
-#include "lvsd/director/replies.hpp"
-#include "lvsd/director/status/event_of.hpp"
+#include "lvsd/base/overloaded.hpp"
 
 namespace lvs::director {
 namespace {
 
-constexpr Duration kPollInterval = std::chrono::seconds(1);
+template <class... Kinds>
+bool is_input_of(const Input& input) {
+    return (std::holds_alternative<Kinds>(input) || ...);
+}
+
+// An input causes a step and a new status, unless one of these two lists saves that work.
+
+// It usually repeats known facts. Otherwise the generation or the deadline of its part shows the change.
+bool is_periodic(const Input& input) {
+    return is_input_of<CheckRun, CheckSkipped, HostFacts, CertificatesRead>(input);
+}
+
+// It needs a step, but the status shows only its consequences.
+bool is_internal(const Input& input) {
+    return is_input_of<Request, ConfigLoaded, Resolved, TrialRun, Stored, ClusterStored, SessionsListed,
+                       cluster::LinkEvent>(input);
+}
+
+// These are dropped while lvsd starts or stops.
+bool needs_running_config(const Input& input) {
+    return is_input_of<CheckResult, CheckRun, ConnectionsFailed, CertificatesRead, cluster::LinkEvent>(input);
+}
 
 }  // namespace
 
 Director::Director(Time now, Start start)
-    : start_(std::move(start)), names_(start_.former.handoff.hosts), cluster_(now, start_, files_) {
-    desired_.written = desired_.config = &engine_.config();
-    desired_.files = &files_;
-    desired_.tls = &tls_;
-    desired_.table = &engine_.desired();
-    desired_.handoff = &*handoff_;
-    desired_.warden.set(warden::warden_config_of(*start_.config.loaded.config));
-    names_.configure(*start_.config.loaded.config);
-    auto overrides = handoff_->overrides;
-    orders_.restore(overrides, handoff_->passed_over);
-    added_ = cluster_.replica().overrides().all<AddedServer>();
-    engine_.restore(handoff_->services, std::move(overrides), handoff_->owned);
-    engine_.restore_choices(handoff_->choices);
-    engine_.defer_choices(now, true, changes_);
-    for (auto& role : start_.roles)
-        (void)on(now, role);
-    if (handoff_->has_left) announcer_.leave(now, {});
-    handoff_.report_damage(now, start_.former.damage, effects());
-    handoff_.report_damage(now, start_.store_damage, effects());
-}
-
-void Director::handle(Time now, Input input) {
-    if (std::visit([&](auto& fact) { return on(now, fact); }, input)) out_.has_changed = is_due_ = true;
-}
-
-Outbox Director::step(Time now, const Observed& observed) {
-    is_due_ = false;
-    last_step_ = now;
-    // A stop is decided first, while `observed` still describes all that was desired.
-    if (const auto phase = next_phase_to_stop(now, observed)) enter(now, *phase, observed);
-    if (desired_.phase == Phase::reading) read_kernel(now);
-    if (desired_.is_running()) {
-        if (engine_.deadline().value_or(Time::max()) <= now) engine_.advance(now, changes_);
-        update_cluster(now, observed);
-        has_new_addresses_ |= former_addresses_.has_needless(now, engine_);
-        if (has_new_addresses_ && !is_probing()) configure_engine(now, written());
-        run_commands(now, observed);
-        advance_reloads(now, observed);
-        if (!has_new_addresses_) emit(now, orders_.update(now));
-        poll(now, observed);
-        derive_choices(now, observed);
-        derive_tls(now, observed);
-        derive_table(now, observed);
-        derive_closing(now, observed);
-    }
-    if (const auto phase = next_phase(now, observed); phase != desired_.phase) enter(now, phase, observed);
-    derive_cluster(now);
-    derive(now, observed);
-    emit_changes();
-    if (const auto parts = handoff_.generation() + cluster_.generation(); parts != parts_generation_) {
-        parts_generation_ = parts;
-        out_.has_changed = is_due_ = true;
-    }
-    for (const auto& effect : out_.effects)
-        out_.has_changed |= std::holds_alternative<Emit>(effect);
-    is_due_ |= desired_.phase == Phase::finishing && !out_.effects.empty();  // the exit waits for them
-    return std::exchange(out_, {});
-}
-
-std::optional<Time> Director::deadline() const {
-    if (desired_.phase == Phase::exited) return std::nullopt;
-    auto due = is_due_ ? Time{} : phase_ends_;
-    const auto sooner = [&due](std::optional<Time> time) { due = std::min(due, time.value_or(due)); };
-    sooner(cluster_deadline());
-    sooner(handoff_.deadline(desired_.is_running()));
-    if (stop_ && !desired_.is_ending() && desired_.phase != Phase::leaving) sooner(stop_->second);
-    if (desired_.is_running()) {
-        for (const auto time : {engine_.deadline(), names_.deadline(), next_poll_, next_count_})
-            sooner(time);
-        sooner(choices_.deadline());
-        sooner(closing_.deadline());
-        sooner(tls_.deadline());
-        if (!reloads_.empty()) sooner(reloads_.front().deadline);
-    }
-    if (desired_.is_serving()) sooner(announcer_.deadline());
-    return due == Time::max() ? std::nullopt : std::optional(due);
-}
-
-// A server that was down may have missed the gratuitous ARP of a failover, and would send its responses to the backup.
-void Director::emit_changes() {
-    if (changes_.empty()) return;
-    std::set<IpAddress> returned;
-    for (const auto& change : changes_)
-        if (const auto* server = std::get_if<engine::ServerChanged>(&change);
-            server && server->from == engine::ServerState::down)
-            returned.insert(server->server.address);
-    out_.effects.emplace_back(EmitChanges{std::exchange(changes_, {})});
-    if (returned.empty()) return;
-    const auto has_returned = [&returned](const Prefix& network) {
-        return std::ranges::any_of(returned, [&network](const IpAddress& each) { return contains(network, each); });
-    };
-    for (const auto& router : engine_.config().routers)
-        if (std::ranges::any_of(router.addresses, has_returned) || std::ranges::any_of(router.excluded, has_returned))
-            out_.effects.emplace_back(SendGarp{router.name});
-}
-
-// The engine's changes so far come before the next effect.
-Effects& Director::effects() {
-    emit_changes();
-    return out_.effects;
-}
-
-void Director::emit(Time now, std::vector<events::Event> events) {
-    for (auto& event : events)
-        emit(now, std::move(event));
-}
-
-// A reload that probes has asked for its own configuration, and takes the next answer.
-void Director::read_host() {
-    if (!is_probing()) add(ReadHost{&engine_.config(), engine_.binds_late()});
-}
-
-// Asks for the facts that nobody reports: addresses of host names, sysctls, and the connections of draining servers.
-void Director::poll(Time now, const Observed& observed) {
-    for (auto& key : names_.take_due(now))
-        add(LookUp{key});
-    if (next_poll_ <= now && next_poll_) {
-        next_poll_ = engine_.config().services.empty() ? std::nullopt : std::optional(now + kPollInterval);
-        read_host();
-        std::vector<events::Event> events;
-        has_new_ejections_ |= has_routes_ && outliers_.update(now, engine_, observed.proxy_totals, events);
-        emit(now, std::move(events));
-    }
-    // Until this director has caught up, a drain would miss the connections that the master is about to send.
-    if (!engine_.has_drains() || !desired_.is_serving()) return next_count_.reset();
-    if (next_count_ > now) return;
-    if (!std::exchange(next_count_, now + kPollInterval)) return;
-    if (!handoff_->owned.empty()) add(ReadServices{engine_.draining()});
-    const auto requests = [&observed](const std::string& service, const Endpoint& server) {
-        const auto total = observed.proxy_totals(service, proxy::stats_key(server));
-        return engine::Engine::RequestCount{static_cast<std::uint32_t>(total.active), total.flow.opened};
-    };
-    if (!observed.has_former_proxy) (void)engine_.on_proxy(now, requests, changes_);
+    : start_(std::move(start)),
+      cluster_(now, start_, files_),
+      config_(now, start_, engine_, files_, host_, cluster_, handoff_, out_),
+      routes_(now, config_, health_.self_check(), lifecycle_, handoff_, out_) {
+    out_.desired().handoff = &*handoff_;
+    for (const auto& role : start_.roles)
+        routers_.on_role(now, role);
+    handoff_.report_damage(now, start_.former.damage, out_.effects());
+    handoff_.report_damage(now, start_.store_damage, out_.effects());
 }
 
 // ---- inputs -----------------------------------------------------------------------------------------------
 
-bool Director::on(Time now, Signal signal) {
-    constexpr Duration kWardenStart = std::chrono::seconds(2);  // a restart waits this long for a new warden
-    dbus::Apply reload;
-    reload.rollout.scope = dbus::Scope::local;
-    if (signal == Signal::reload && !desired_.is_ending()) queue_reload({.id = std::nullopt, .command = reload});
-    if (signal != Signal::reload && !stop_) stop_ = {signal, now + kWardenStart};
-    return true;
+void Director::handle(Time now, Input input) {
+    if (needs_running_config(input) && !desired().is_running()) return;
+    if (is_internal(input))
+        ++internal_inputs_;
+    else if (!is_periodic(input))
+        ++visible_inputs_;
+    route(now, input);
 }
 
-bool Director::on(Time, Request& request) {
-    is_due_ = true;
-    if (!desired_.is_running())
-        refuse_call(request.id, ErrorName::not_ready, "lvsd is starting or stopping");
-    else if (const auto* plan = std::get_if<dbus::Plan>(&request.command))
-        queue(request.id, *plan);
-    else if (const auto* change = std::get_if<dbus::Apply>(&request.command))
-        queue(request.id, *change);
-    else if (const auto* rollback = std::get_if<dbus::Rollback>(&request.command))
-        queue(request.id, *rollback);
-    else
-        requests_.push_back(std::move(request));
-    return false;
+void Director::route(Time now, Input& input) {
+    const Overloaded to_part{
+        [&](Signal signal) {
+            if (signal == Signal::reload)
+                reloader_.on_signal();
+            else
+                lifecycle_.request_stop(now, signal);
+        },
+        [&](Request& request) { commands_.on_request(std::move(request)); },
+        [&](ConfigLoaded& loaded) { reloader_.on_loaded(std::move(loaded)); },
+        [&](TrialRun& run) { reloader_.on_trial(run); },
+        [&](FilesWritten& written) { reloader_.on_written(now, written); },
+        [&](Resolved& resolved) {
+            reloader_.on_resolved(resolved);
+            if (!desired().is_ending()) config_.on_resolved(now, resolved.key, resolved.answer);
+        },
+        [&](TableFound& found) {
+            lifecycle_.on_table(found.table);
+            reloader_.on_table(std::move(found.table));
+        },
+        [&](HostFacts& facts) { host_.on_facts(now, std::move(facts)); },
+        [&](CertificatesRead& read) { tls_.on_read(std::move(read)); },
+        [&](AcmeReported& reported) { tls_.on_report(std::move(reported)); },
+        [&](CheckResult& result) { health_.on_result(now, result); },
+        [&](CheckRun& run) { health_.on_run(now, run); },
+        [&](CheckSkipped& skipped) { health_.on_skipped(skipped); },
+        [&](ConnectionsFailed& failed) { health_.on_failures(now, failed); },
+        [&](KernelRead& read) { poller_.on_kernel(now, read); },
+        [&](SessionsListed&) { table_.on_listed(); },
+        [&](vrrp::Event& event) { routers_.on_event(now, event); },
+        [&](RoleRead& role) { routers_.on_role(now, role); },
+        [&](ConnectionsSent& sent) { routers_.on_sent(std::move(sent)); },
+        [&](cluster::LinkEvent& event) { cluster_.on_event(now, event); },
+        [&](ClusterStored& stored) { cluster_.on_stored(now, stored); },
+        [&](Stored& stored) {
+            auto orders = handoff_.on_stored(now, stored, out_.effects());
+            if (orders) cluster_.replica().on_stored(cluster::Topic::overrides, *std::move(orders));
+        },
+    };
+    std::visit(to_part, input);
 }
 
-bool Director::on(Time, ConfigLoaded& loaded) {
-    if (!reloads_.empty()) reloads_.front().candidate = std::move(loaded);
-    is_due_ = true;
-    return false;
+// ---- the step ---------------------------------------------------------------------------------------------
+
+Outbox Director::step(Time now, const Observed& observed) {
+    stepped_.catch_up(status_generation() + internal_inputs_);
+    // A stop is decided first, while `observed` still describes all that was desired.
+    const auto stop = lifecycle_.next_phase_to_stop(now, observed, routes_.announcer().membership());
+    if (stop) enter(now, *stop, observed);
+    if (desired().phase == Phase::reading) lifecycle_.read_kernel(now, *start_.config.loaded.config);
+    if (desired().is_running()) update(now, observed);
+    if (!stop) advance_phase(now, observed);  // the drivers must see every phase
+    derive(now, observed);
+    return out_.take(now, status_generation());
 }
 
-bool Director::on(Time now, Resolved& resolved) {
-    if (desired_.is_ending()) return false;
-    if (!reloads_.empty() && reloads_.front().stage == Reload::Stage::resolving)
-        if (const auto found = reloads_.front().answers.find(resolved.key); found != reloads_.front().answers.end())
-            found->second = resolved.answer;
-    std::vector<events::Event> events;
-    has_new_addresses_ |= names_.on_answer(now, resolved.key, resolved.answer, events);
-    emit(now, std::move(events));
-    is_due_ = true;
-    return false;
+// The parts act on the new facts.
+void Director::update(Time now, const Observed& observed) {
+    const auto resolutions = config_.resolutions();
+    if (has_come(engine_.deadline(), now)) engine_.advance(now, out_.changes());
+    cluster_.update(now, observed.neighbors, out_.effects());
+    config_.read_added_servers();
+    for (const auto& envelope : cluster_.replica().take_messages()) {
+        reloader_.on_message(now, envelope);
+        commands_.on_message(now, envelope);
+    }
+    config_.update(now);
+    routers_.finish_failovers(now, observed);
+    commands_.update(now, observed);
+    reloader_.update(now, observed);
+    config_.update_orders(now);
+    config_.begin_lookups(now);
+    poller_.update(now, observed);
+    config_.update_choices(now, observed);
+    tls_.update(now, observed, reloader_.has_rollout());
+    // After a new configuration the servers wait for one step. By then the checker has reported the health that it knows
+    // already, and the sync daemons that would refuse a server have been told to stop.
+    if (config_.resolutions() == resolutions) {
+        proxy_.update();
+        table_.update(now, observed);
+    }
+    table_.close_sessions(now, observed);
 }
 
-bool Director::on(Time now, HostFacts& facts) {
-    if (reading_ == Reading::host) reading_ = Reading::has_host;
-    is_due_ |= reading_ == Reading::has_host;
-    if (is_probing()) reloads_.front().deadline = now;
-    has_new_addresses_ |=
-        written_ && (facts.full_nat != host_.full_nat || facts.late.own_addresses != host_.late.own_addresses);
-    if (std::exchange(host_, facts) == facts || desired_.is_ending()) return false;
-    engine_.on_own_addresses(now, host_.late.own_addresses, changes_);
-    for (const auto family : {Family::ipv4, Family::ipv6})
-        engine_.on_late_binding(now, family, host_.late.support(family), changes_);
-    return true;
+void Director::advance_phase(Time now, const Observed& observed) {
+    const Lifecycle::Progress progress{
+        .has_table = table_.is_written(observed),
+        .may_preempt = cluster_.has_caught_up(now) && config_.choices().has_listened() && !table_.is_closing(),
+        .is_stored = handoff_.is_idle(now) && cluster_.is_history_stored(now)};
+    if (const auto phase = lifecycle_.next_phase(now, observed, progress)) enter(now, *phase, observed);
 }
 
-bool Director::on(Time, TableFound& found) {
-    if (reading_ == Reading::table)
-        engine_.kernel_seen(found.table);
-    else if (!reloads_.empty())
-        reloads_.front().table = std::move(found.table);
-    reading_ = Reading::done;
-    return true;
+void Director::enter(Time now, Phase phase, const Observed& observed) {
+    lifecycle_.enter(now, phase, observed);
+    if (phase == Phase::preparing) reloader_.start(now, std::move(start_.config));
+    for (auto* part : parts_)
+        part->on_phase(now, phase);
 }
 
-bool Director::on(Time now, KernelRead& read) {
-    failed_clients_.on_read(now, *read.table, read.scope);
-    if (desired_.is_serving() && engine_.has_drains()) engine_.on_kernel(now, *read.table, changes_, read.scope);
-    return true;
+// The parts send, desire and store the results of this step.
+void Director::derive(Time now, const Observed& observed) {
+    if (desired().is_running()) {
+        reloader_.update_rollouts(now);
+        cluster_.update_history(now);
+        commands_.send_replies(now);
+        cluster_.flush(now, reloader_.has_rollout(), out_.desired(), out_.effects());
+        config_.derive();
+        table_.derive();
+        health_.derive(now, observed);
+        routes_.derive(now, observed);
+        routers_.derive();
+    }
+    reloader_.derive();
+    cluster_.derive_store(now, out_.desired());
+    if (desired().phase == Phase::reading) return;
+    table_.record(observed);
+    config_.record();
+    handoff_.set(&Handoff::proxies, observed.proxies);
+    handoff_.update(now, out_.effects());
 }
 
-bool Director::on(Time now, ConnectionsFailed& failed) {
-    if (!desired_.is_running()) return false;
-    RunChecks urgent;
-    for (const auto& report : failed.reports)
-        std::ranges::copy(engine_.on_failure(now, report, changes_), std::back_inserter(urgent.ids));
-    if (!urgent.ids.empty()) add(std::move(urgent));
-    return true;
+// ---- the sum of the parts ---------------------------------------------------------------------------------
+
+std::uint64_t Director::status_generation() const {
+    auto sum = visible_inputs_ + engine_.generation();
+    for (const auto* part : parts_)
+        sum += part->generation();
+    return sum;
 }
 
-bool Director::on(Time now, CheckResult& result) {
-    if (!desired_.is_running()) return false;
-    // A check with `via` may have failed because another program removed its IPVS entry. Verify the entry now.
-    if (const auto* check = engine_.check(result.id); check != nullptr && check->via_mark && !result.verdict.up)
-        add(ReadServices{{ipvs::FwmarkKey{check->target.address.family(), check->via_mark->mark}}});
-    engine_.on_verdict(now, result.id, result.verdict, changes_);
-    return true;
+std::optional<Time> Director::deadline() const {
+    if (desired().phase == Phase::exited) return std::nullopt;
+    if (stepped_.is_behind(status_generation() + internal_inputs_)) return kAtOnce;
+    const bool is_running = desired().is_running();
+    auto due = is_running ? engine_.deadline() : std::nullopt;
+    for (const auto* part : parts_)
+        due = earliest({due, part->deadline_in_any_phase(), is_running ? part->deadline() : std::nullopt});
+    return due;
 }
-
-// Most runs change nothing, and then cause no step.
-bool Director::on(Time now, CheckRun& run) {
-    if (!desired_.is_running()) return false;
-    const auto before = engine_.generation();
-    if (run.confirmed) engine_.on_reason(run.id, run.confirmed->up, run.confirmed->reason);
-    engine_.on_run(now, run.id, run.run, changes_);
-    const bool was_skipped = skipped_.on_run(run.id);
-    return was_skipped || engine_.generation() != before;
-}
-
-bool Director::on(Time, CheckSkipped& skipped) {
-    return skipped_.on_skipped(engine_, skipped.id, skipped.reason);
-}
-
-bool Director::on(Time, TrialRun& run) {
-    if (reloads_.empty()) return false;
-    auto& reload = reloads_.front();
-    const auto& checks = reload.plan.new_checks;
-    const auto check = std::ranges::lower_bound(checks, run.id, {}, &engine::CheckWanted::id);
-    if (const auto trial = reload.trials.find(run.id);
-        reload.stage == Reload::Stage::trying && trial != reload.trials.end() && !trial->second)
-        trial->second = {*check, run.verdict.up, std::string(run.verdict.reason), run.verdict.weight_percent};
-    is_due_ = true;
-    return false;
-}
-
-bool Director::on(Time now, vrrp::Event& event) {
-    const auto& routers = engine_.config().routers;
-    const auto router = std::ranges::find(routers, event.router, &model::VirtualRouter::name);
-    auto told = event_of(event, router == routers.end() ? nullptr : &*router);
-    if (router != routers.end()) told.details.emplace_back("priority", fmt::format("{}", router->priority.value()));
-    emit(event.time, std::move(told));
-    if (event.kind == vrrp::Event::Kind::state) cluster_.replica().redial();  // a cable may be back
-    RoleRead role{event.router, event.family, event.to == vrrp::State::master};
-    return event.kind != vrrp::Event::Kind::state || event.is_of_removed || on(now, role);
-}
-
-bool Director::on(Time now, RoleRead& role) {
-    if (!desired_.is_ending()) engine_.on_role(now, role.router, role.family, role.is_master, changes_);
-    ++sources_.roles;
-    return true;
-}
-
-bool Director::on(Time now, Stored& stored) {
-    if (auto orders = handoff_.on_stored(now, stored, effects()))
-        cluster_.replica().on_stored(cluster::Topic::overrides, *std::move(orders));
-    is_due_ = true;
-    return false;
-}
-
-bool Director::on(Time, ConnectionsSent& sent) {
-    sent_.push_back(std::move(sent));
-    return true;
-}
-
-bool Director::on(Time, SessionsListed&) {
-    closing_.on_listed();
-    is_due_ = true;
-    return false;
-}
-
-// ---- status -----------------------------------------------------------------------------------------------
 
 state::Snapshot Director::status(Readings readings) const {
-    const auto wall = [&readings](Time time) {
-        return state::WallTime(time.time_since_epoch() + Duration(readings.wall_offset_ns));
-    };
-    auto& daemon = readings.daemon;
-    daemon.config.path = start_.config_path;
-    daemon.config.generation = sources_.reloads;
-    daemon.config.loaded = wall(last_reload_.loaded);
-    daemon.config.last_attempt = wall(last_reload_.attempted);
-    daemon.config.last_ok = last_reload_.error.empty();
-    daemon.config.last_error = last_reload_.error;
-    daemon.self_check_fault = self_check_.fault();
-    daemon.self_check_error = self_check_.why();
-    if (!desired_.kernel.value.is_used) {
-        if (readings.lacks_ipvs) daemon.ipvs.last_error.clear();  // then the former services are gone, too
-        daemon.ipvs.available = !engine_.config().services.empty();
-        if (daemon.ipvs.available) daemon.ipvs.counted = readings.taken;  // the counts of lvsd-proxy are always fresh
-    }
-    using state::Cause;
-    auto& problems = readings.problems;
-    tls_.add_problems(problems);
-    readings.certificates = tls_.shown();
-    readings.outliers = &outliers_;
-    if (start_.resumes && !has_served_) problems.push_back({Cause::resuming});
-    handoff_.describe(problems);
-    add_error(problems, Cause::check_skipped, skipped_.failure());
-    for (const auto& failure : names_.failures())
-        problems.push_back({Cause::lookup, failure});
-    for (const auto& conflict : name_conflicts_)
-        problems.push_back({Cause::name_conflict, conflict});
-    for (const auto& router : handoff_->held)
-        if (std::ranges::count(engine_.config().routers, router, &model::VirtualRouter::name) == 0)
-            problems.push_back({.cause = Cause::absent_hold, .subject = router});
-    for (const auto& [tracker, result] : desired_.trackers.value)
-        readings.faults[tracker] = result.why;
-    if (!has_served_) readings.vrrp.reset();
-    daemon.notes = full_nat_.notes;
-    readings.full_nat = &full_nat_.shown;
-    readings.failed_clients = &failed_clients_;
-    describe_cluster(readings);
-    announcer_.describe(engine_.config(), readings.cluster);
-    return build_snapshot(readings, engine_, host_.late, announcer_.shown(engine_, readings.export_failure));
+    for (const auto* part : parts_)
+        part->describe(readings);
+    return build_snapshot(readings, engine_, host_.facts().late,
+                          routes_.announcer().shown(engine_, readings.export_failure));
 }
 
 }  // namespace lvs::director

@@ -257,8 +257,8 @@ Recovered parse_handoff(std::string_view text, const Machine& machine) {
         if (!line.empty() && !reader.read(line) && out.damage.empty())
             out.damage = fmt::format("line {} is damaged", number);
         const auto before = text.substr(0, static_cast<std::size_t>(line.data() - text.data()));
-        if (const auto sum = std::exchange(reader.checksum, {}); sum && sum != hash_of(before) && out.damage.empty())
-            out.damage = "it was changed after lvsd wrote it";
+        const auto sum = std::exchange(reader.checksum, {});
+        if (sum && sum != hash_of(before) && out.damage.empty()) out.damage = "it was changed after lvsd wrote it";
     }
     if (reader.frames != 2 && out.damage.empty()) out.damage = "it is not complete";
     if (reader.boot_id != machine.boot_id) {

@@ -8,17 +8,17 @@
 namespace lvs::director {
 
 HandoffWriter::HandoffWriter(Handoff former, bool is_stored, const cluster::ReplicatedSet& orders)
-    : handoff_(std::move(former)), is_modified_(!is_stored), orders_(orders) {}
+    : versioned_{std::move(former), is_stored ? 0U : 1U}, orders_(orders) {}
 
 bool HandoffWriter::is_modified() const {
-    return is_modified_ || orders_generation_ != orders_.generation();
+    return numbered_.is_behind(versioned_.generation) || orders_generation_ != orders_.generation();
 }
 
 // ---- IPVS services ----------------------------------------------------------------------------------------
 
 void HandoffWriter::own(Time now, const ipvs::ServiceKey& key) {
-    if (!handoff_.owned.insert(key).second) return;
-    is_modified_ = true;
+    if (handoff_.owned.contains(key)) return;
+    versioned_.edit().owned.insert(key);
     held_back_until_ = handoff_.serial + 1;
     if (!is_overdue(now)) held_back_.insert(held_back_.end(), key);
 }
@@ -36,7 +36,7 @@ void HandoffWriter::forget_retired(const ipvs::Table& desired, const ipvs::Owned
     std::erase_if(retiring_, [&](const ipvs::ServiceKey& key) {
         if (desired.contains(key)) return true;
         if (in_kernel.contains(key)) return false;
-        is_modified_ |= handoff_.owned.erase(key) != 0;
+        if (handoff_.owned.contains(key)) versioned_.edit().owned.erase(key);
         return true;
     });
 }
@@ -46,17 +46,16 @@ void HandoffWriter::forget_retired(const ipvs::Table& desired, const ipvs::Owned
 void HandoffWriter::update(Time now, Effects& out) {
     if (orders_generation_ != orders_.generation()) {
         orders_generation_ = orders_.generation();
-        handoff_.orders = cluster::encode(orders_.state(now));
-        handoff_.orders_taken = now;
+        versioned_.edit().orders = cluster::encode(orders_.state(now));
+        versioned_.edit().orders_taken = now;
         unstored_orders_[handoff_.serial + 1] = orders_.version();
-        is_modified_ = true;
     }
-    if (retry_ && retry_ <= now) is_modified_ = true;
-    if (is_modified_) {
-        is_modified_ = false;
+    const bool retries = has_come(retry_, now);
+    if (retries || is_modified()) {
         if (!is_writing()) since_ = now;
         retry_.reset();
-        ++handoff_.serial;
+        ++versioned_.edit().serial;
+        numbered_.catch_up(versioned_.generation);
     }
     if (is_overdue(now) && failure_.value.empty()) set_failure(now, "the state directory does not answer", out);
     if (now >= damage_ends_) forget_damage();
@@ -94,15 +93,16 @@ bool HandoffWriter::is_idle(Time now) const {
     return unstored_.empty() && (!is_writing() || is_overdue(now));
 }
 
-std::optional<Time> HandoffWriter::deadline(bool is_running) const {
-    auto due = unstored_.empty() ? Time::max() : unstored_.front().deadline;
-    if (is_running) {
-        if (is_writing() && (failure_.value.empty() || !held_back_.empty()))
-            due = std::min(due, since_ + kStoreTimeout);
-        if (retry_) due = std::min(due, *retry_);
-        if (!damage_.value.empty()) due = std::min(due, damage_ends_);
-    }
-    return due == Time::max() ? std::nullopt : std::optional(due);
+Deadline HandoffWriter::deadline() const {
+    auto due = retry_;
+    if (is_writing() && (failure_.value.empty() || !held_back_.empty())) due = earliest({due, since_ + kStoreTimeout});
+    if (!damage_.value.empty()) due = earliest({due, damage_ends_});
+    return due;
+}
+
+Deadline HandoffWriter::deadline_in_any_phase() const {
+    if (unstored_.empty()) return std::nullopt;
+    return unstored_.front().deadline;
 }
 
 // ---- status -----------------------------------------------------------------------------------------------
@@ -124,9 +124,9 @@ void HandoffWriter::report_damage(Time now, const std::string& damage, Effects& 
     out.emplace_back(Emit{events::daemon_event(ev::override_lost, Level::error, damage + "; lvsd uses the rest"), now});
 }
 
-void HandoffWriter::describe(state::Problems& out) const {
-    add_error(out, state::Cause::state_not_stored, failure_.value);
-    add_error(out, state::Cause::state_damaged, damage_.value);
+void HandoffWriter::describe(Readings& readings) const {
+    add_error(readings.problems, state::Cause::state_not_stored, failure_.value);
+    add_error(readings.problems, state::Cause::state_damaged, damage_.value);
 }
 
 }  // namespace lvs::director

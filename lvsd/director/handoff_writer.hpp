@@ -11,7 +11,7 @@
 
 namespace lvs::director {
 
-class HandoffWriter {
+class HandoffWriter final : public Part {
 public:
     // `orders`: the replicated overrides, restored from the same handoff. It must outlive the writer.
     HandoffWriter(Handoff former, bool is_stored, const cluster::ReplicatedSet& orders);
@@ -20,11 +20,11 @@ public:
     [[nodiscard]] const Handoff* operator->() const { return &handoff_; }
     template <class T>
     void set(T Handoff::*member, const std::type_identity_t<T>& value) {
-        if (handoff_.*member == value) return;
-        handoff_.*member = value;
-        is_modified_ = true;
+        if (handoff_.*member != value) versioned_.edit().*member = value;
     }
-    void write_again() { is_modified_ |= handoff_.serial != 0; }
+    void write_again() {
+        if (handoff_.serial != 0) retry_ = kAtOnce;
+    }
     [[nodiscard]] bool is_modified() const;  // since the last update()
 
     // A new IPVS service waits until the state directory names it. Otherwise a crash could leave it in the kernel for ever.
@@ -47,9 +47,10 @@ public:
     void report_damage(Time now, const std::string& damage, Effects& out);
     void forget_damage() { damage_.set({}); }
 
-    [[nodiscard]] std::optional<Time> deadline(bool is_running) const;
-    void describe(state::Problems& out) const;
-    [[nodiscard]] std::uint64_t generation() const { return failure_.generation + damage_.generation; }
+    [[nodiscard]] Deadline deadline() const override;
+    [[nodiscard]] Deadline deadline_in_any_phase() const override;
+    void describe(Readings& readings) const override;
+    [[nodiscard]] std::uint64_t generation() const override { return failure_.generation + damage_.generation; }
 
 private:
     struct Unstored {  // a reply that waits for the state directory
@@ -63,8 +64,9 @@ private:
     void set_failure(Time now, const std::string& failure, Effects& out);
     void send_replies(Time now, Effects& out);
 
-    Handoff handoff_;
-    bool is_modified_;
+    Versioned<Handoff> versioned_;
+    const Handoff& handoff_ = versioned_.value;
+    LastSeen numbered_;  // the generation that has got the last serial number
     std::uint64_t written_ = handoff_.serial, answered_ = handoff_.serial;  // serial numbers
     Time since_{};                                                          // when the oldest unanswered write began
     std::optional<Time> retry_;

@@ -10,11 +10,11 @@
 
 #include "lvsd/cluster/replica.hpp"
 #include "lvsd/dbus/command.hpp"
-#include "lvsd/director/certificates.hpp"
-#include "lvsd/director/choices.hpp"
+#include "lvsd/director/cluster/choices.hpp"
 #include "lvsd/director/full_nat.hpp"
 #include "lvsd/director/handoff.hpp"
 #include "lvsd/director/proxy/proxied_services.hpp"
+#include "lvsd/director/tls/certificates.hpp"
 #include "lvsd/director/tls/tls.hpp"
 #include "lvsd/runner/command.hpp"
 #include "vrrp/event.hpp"

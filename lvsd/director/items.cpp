@@ -4,7 +4,7 @@
 #include <lvsd/director/items.pb.h>
 
 #include "lvsd/cluster/schema.hpp"
-#include "lvsd/director/server_orders.hpp"
+#include "lvsd/director/cluster/server_orders.hpp"
 #include "lvsd/director/tls/acme_orders.hpp"
 #include "lvsd/director/tls/shared_files.hpp"
 #include "lvsd/director/tls/ticket_keys.hpp"

@@ -1,18 +1,67 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The types that the parts of the director share. A part owns its state, and never calls the director. It appends to Effects,
-// and it has those of these functions that it needs:
+// A part of the director, and the types that the parts share. A part owns its state, its deadline and its share of the
+// status. It gets the parts that it needs in its constructor, and never calls the director.
 //
-//   deadline()     when it needs the next step
-//   describe()     adds its share of the status
-//   generation()   rises when describe() has changed
+// No part asks for a step or for a new status. The director derives both from deadline() and generation(). A part that
+// depends on another one compares generations (versioned.hpp), so a step without changes costs little.
 #pragma once
 
+#include <algorithm>
+#include <initializer_list>
+#include <optional>
+
 #include "lvsd/director/desired.hpp"
+#include "lvsd/director/status/snapshot.hpp"
 
 namespace lvs::director {
 
 using Effects = std::vector<Effect>;
+
+using Deadline = std::optional<Time>;  // absent or Time::max(): never
+inline constexpr Time kAtOnce{};
+
+[[nodiscard]] inline Deadline earliest(std::initializer_list<Deadline> deadlines) {
+    auto due = Time::max();
+    for (const auto& each : deadlines)
+        due = std::min(due, each.value_or(due));
+    return due == Time::max() ? std::nullopt : Deadline(due);
+}
+
+// For a deadline that stays set although a step has seen it.
+[[nodiscard]] inline Deadline if_after(Time last_step, Deadline deadline) {
+    return deadline > last_step ? deadline : std::nullopt;
+}
+
+[[nodiscard]] inline bool has_come(Deadline deadline, Time now) {
+    return deadline && *deadline <= now;
+}
+
+[[nodiscard]] inline state::WallTime wall_time_in(const Readings& readings, Time time) {
+    return state::WallTime(time.time_since_epoch() + Duration(readings.wall_offset_ns));
+}
+
+class Part {
+public:
+    Part() = default;
+    Part(const Part&) = delete;
+    Part& operator=(const Part&) = delete;
+    virtual ~Part() = default;
+
+    virtual void on_phase(Time, Phase) {}  // the director has entered it
+    // When the part needs the next step. The first one counts only while Desired::is_running().
+    [[nodiscard]] virtual Deadline deadline() const { return std::nullopt; }
+    [[nodiscard]] virtual Deadline deadline_in_any_phase() const { return std::nullopt; }
+    virtual void describe(Readings&) const {}  // adds its share of the status
+    // The sum of the generations of the values that describe() shows. A change that has an event need not count.
+    [[nodiscard]] virtual std::uint64_t generation() const { return 0; }
+};
+
+struct Call {  // the circumstances of a command
+    RequestId id;
+    const Observed& observed;
+    const cluster::InterfaceAddresses& addresses;  // as in Request
+};
 
 inline constexpr Duration kStoreTimeout = std::chrono::seconds(3);  // then lvsd goes on without the state directory
 inline constexpr Duration kStoreRetry = std::chrono::seconds(2);    // after a failed write

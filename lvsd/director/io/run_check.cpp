@@ -3,7 +3,7 @@
 // lvsd --run-check: the command that alerts suggest for a failed check.
 #include <fmt/core.h>
 
-#include "lvsd/director/host_names.hpp"
+#include "lvsd/director/config/host_names.hpp"
 #include "lvsd/director/io/drivers/checks.hpp"
 #include "lvsd/director/io/run.hpp"
 

@@ -105,7 +105,6 @@ struct Outliers::Step {
     std::map<std::uint64_t, Part>& parts;
     std::map<std::uint64_t, Part> former;
     std::vector<events::Event>& out;
-    bool has_changed = false;
 
     Part* sample(std::uint64_t key) {
         const auto total = total_of(status.config->name, key);
@@ -125,7 +124,6 @@ struct Outliers::Step {
         }
         const bool was_well = std::exchange(part.fault, std::move(fault)).empty();
         if (!ejects && was_well == part.fault.empty()) return;
-        has_changed = true;
         const auto what = part.fault.empty() ? "is no outlier any more in"
                           : ejects ? fmt::format("is ejected for {} from", to_string(*part.ejected_until - now))
                                    : "is an outlier in";
@@ -148,10 +146,9 @@ struct Outliers::Step {
                 part->ejected_until.reset();
                 part->recent.clear();
                 part->judged = now;
-                has_changed = true;
             }
             if (!serving.contains(server)) {  // its checks or the operator have taken over
-                has_changed |= std::exchange(part->ejected_until, std::nullopt).has_value();
+                part->ejected_until.reset();
                 part->recent.clear();
                 part->judged = {};
             }
@@ -173,9 +170,8 @@ struct Outliers::Step {
     }
 };
 
-bool Outliers::update(Time now, const engine::Engine& engine, const ProxyTotals& total_of,
+void Outliers::update(Time now, const engine::Engine& engine, const ProxyTotals& total_of,
                       std::vector<events::Event>& out) {
-    bool has_changed = false;
     auto former = std::exchange(services_, {});
     for (const auto* status : engine.service_list()) {
         const auto& config = *status->config;
@@ -190,9 +186,13 @@ bool Outliers::update(Time now, const engine::Engine& engine, const ProxyTotals&
                 used.insert(std::get<model::ToPool>(route.action).pool);
         for (const auto pool : used)
             step.update_pool(config.pools[pool], serving);
-        has_changed |= step.has_changed;
     }
-    return has_changed;
+    std::vector<Outlier> found;
+    for (const auto& [service, parts] : services_)
+        for (const auto& [key, part] : parts)
+            if (!part.fault.empty() || part.ejected_until)
+                found.emplace_back(service, key, part.ejected_until.has_value());
+    outliers_.set(std::move(found));
 }
 
 const Outliers::Part* Outliers::find(const std::string& service, std::uint64_t part) const {

@@ -15,7 +15,10 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <tuple>
+#include <vector>
 
+#include "lvsd/director/versioned.hpp"
 #include "lvsd/engine/engine.hpp"
 #include "lvsd/proxy/stats.hpp"
 #include "lvsd/state/events.hpp"
@@ -38,8 +41,9 @@ public:
         Time last_ejected{};
     };
 
-    // Returns true if a fault or an ejection has begun or ended.
-    bool update(Time now, const engine::Engine& engine, const ProxyTotals& total_of, std::vector<events::Event>& out);
+    void update(Time now, const engine::Engine& engine, const ProxyTotals& total_of, std::vector<events::Event>& out);
+    // Rises when a fault or an ejection begins or ends.
+    [[nodiscard]] std::uint64_t generation() const { return outliers_.generation; }
     [[nodiscard]] const Part* find(const std::string& service,
                                    std::uint64_t part) const;  // null: it has had no request
     [[nodiscard]] bool is_ejected(const std::string& service, std::uint64_t part) const;
@@ -48,7 +52,9 @@ public:
 
 private:
     struct Step;
+    using Outlier = std::tuple<std::string, std::uint64_t, bool>;  // its service, its part, and whether it is ejected
     std::map<std::string, std::map<std::uint64_t, Part>> services_;
+    Versioned<std::vector<Outlier>> outliers_;
 };
 
 }  // namespace lvs::director

@@ -6,8 +6,8 @@
 #include <array>
 #include <vector>
 
-#include "lvsd/director/certificates.hpp"
 #include "lvsd/director/proxy/outliers.hpp"
+#include "lvsd/director/tls/certificates.hpp"
 #include "lvsd/engine/engine.hpp"
 #include "lvsd/proxy/service.hpp"
 

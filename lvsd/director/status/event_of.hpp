@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Makes events (lvsd/state/events.hpp) from the reports of the other parts. Director::emit() adds the time to every
+// Makes events (lvsd/state/events.hpp) from the reports of the other parts. MainLoop::emit() adds the time to every
 // event. Pure.
 #pragma once
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "lvsd/base/messages.hpp"
-#include "lvsd/director/certificates.hpp"
+#include "lvsd/director/tls/certificates.hpp"
 #include "lvsd/model/acme.hpp"
 
 namespace lvs::director {

@@ -117,8 +117,10 @@ SharedFiles::Items SharedFiles::with_own(Items items, const TlsFacts& facts, con
     if (file.text.empty()) return items;
     const auto own = std::ranges::find(items, facts.id, [](const Item& item) { return item.value.owner; });
     if (own != items.end() && own->blob->text == file.text) {
-        if (std::exchange(own->value.is_removed, local.is_removed(path)) != local.is_removed(path)) own->id = {};
-        if (std::exchange(own->value.is_self_signed, file.is_self_signed) != file.is_self_signed) own->id = {};
+        if (own->value.is_removed != local.is_removed(path) || own->value.is_self_signed != file.is_self_signed)
+            own->id = {};
+        own->value.is_removed = local.is_removed(path);
+        own->value.is_self_signed = file.is_self_signed;
         return items;
     }
     const auto is_known = [this](const std::string& pattern) { return known_patterns_.contains(pattern); };

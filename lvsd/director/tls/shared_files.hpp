@@ -19,7 +19,7 @@
 #include <tuple>
 
 #include "lvsd/cluster/replicated_set.hpp"
-#include "lvsd/director/certificates.hpp"
+#include "lvsd/director/tls/certificates.hpp"
 #include "lvsd/director/tls/facts.hpp"
 
 namespace lvs::director {

@@ -34,7 +34,8 @@ void TicketKeys::update(Time now, cluster::ReplicatedSet& set, const TlsFacts& f
     shared_ = std::move(shared);
     const auto is_shared = [&](const auto& key) { return shared_.contains(key.id) && shared_.at(key.id) <= now; };
 
-    const bool revokes = std::exchange(key_generation_, facts.key_generation) != facts.key_generation && !keys.empty();
+    const bool revokes = key_generation_ != facts.key_generation && !keys.empty();
+    key_generation_ = facts.key_generation;
     const bool is_first = std::ranges::all_of(facts.connected, [&facts](std::uint64_t id) { return facts.id < id; });
     const auto rotation = is_first ? kRotation : kRotation + kRotationDelay;
     if (revokes || (is_needed && (keys.empty() || (facts.is_settled && now - keys.front().added >= rotation)))) {

@@ -99,7 +99,8 @@ events::Event renewal_event(const state::Certificate& certificate, bool is_first
 
 void Tls::on_reload(Time now, MissingFiles missing) {
     files_.on_reload(missing);
-    if (std::exchange(has_config_, true)) orders_.on_reload(now);
+    if (has_config_) orders_.on_reload(now);
+    has_config_ = true;
     deadline_ = Time{};
 }
 
@@ -115,7 +116,8 @@ void Tls::offer(Time now, cluster::ReplicatedSet& set, const CertificateFiles& c
 
 bool Tls::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, TlsFacts facts, const model::Config& config,
                  const CertificateFiles& local, std::vector<events::Event>& events) {
-    const bool has_facts = std::exchange(facts_, std::move(facts)) != facts_;
+    const bool has_facts = facts != facts_;
+    facts_ = std::move(facts);
     if (now < deadline_ && seen_ == tls_generation(set) && !(has_facts && is_used_)) return false;
     const auto before = set.generation();
     const bool ends_tls = std::ranges::any_of(config.services, &model::VirtualService::ends_tls);
@@ -128,7 +130,7 @@ bool Tls::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, TlsFa
     orders_.update(now, wall, set, facts_, events);
     tickets_.update(now, set, facts_, ends_tls);
     describe(events);
-    if (const auto served = served_names(config, files()); std::exchange(served_, served) != served) ++generation_;
+    served_.set(served_names(config, files()));
     seen_ = tls_generation(set);
     const bool was_used = std::exchange(is_used_, ends_tls || seen_ != 0);
     deadline_ = is_used_ ? std::min(orders_.deadline(), now + until_next_date(set, wall)) : Time::max();
@@ -144,27 +146,26 @@ void Tls::describe(std::vector<events::Event>& events) {
         shown.push_back(
             {path, file.info.names, file.info.issuer, wall_time_of(file.info.expires), file.director, {}, file.fault});
         texts.emplace(path, file.text);
-        if (const auto former = texts_.find(path);
-            former != texts_.end() && former->second != file.text && !file.text.empty())
+        if (const auto former = texts_.value.find(path);
+            former != texts_.value.end() && former->second != file.text && !file.text.empty())
             events.push_back(renewal_event(shown.back(), former->second.empty()));
     }
     for (const auto& each : orders_.shown()) {
         shown.push_back(each);
         const auto blob = orders_.text_of(each.names.front());
         texts.emplace(each.names.front(), blob ? blob->text : "");
-        if (const auto former = texts_.find(each.names.front());
-            former != texts_.end() && blob && former->second != blob->text)
+        if (const auto former = texts_.value.find(each.names.front());
+            former != texts_.value.end() && blob && former->second != blob->text)
             events.push_back(renewal_event(each, former->second.empty()));
     }
     // A file that is missing here may be about to arrive.
-    const auto& faults = facts_.is_settled ? files().faults() : faults_;
+    const auto& faults = facts_.is_settled ? files().faults() : faults_.value;
     for (const auto& fault : faults)
-        if (!faults_.contains(fault))
+        if (!faults_.value.contains(fault))
             events.push_back(events::daemon_event(ev::certificate_failed, Level::error, fault));
-    if (texts != texts_ || faults != faults_ || challenges_ != orders_.challenges()) ++generation_;
-    faults_ = faults;
-    texts_ = std::move(texts);
-    challenges_ = orders_.challenges();
+    faults_.set(faults);
+    texts_.set(std::move(texts));
+    challenges_.set(orders_.challenges());
     shown_ = std::move(shown);
 }
 
@@ -177,7 +178,7 @@ std::map<std::string, state::WallTime> Tls::expiries() const {
 }
 
 void Tls::add_problems(state::Problems& out) const {
-    if (!faults_.empty()) out.push_back({state::Cause::certificate, *faults_.begin()});
+    if (!faults_.value.empty()) out.push_back({state::Cause::certificate, *faults_.value.begin()});
     add_error(out, state::Cause::acme, orders_.failure());
 }
 
@@ -191,7 +192,7 @@ std::vector<proxy::Service> Tls::complete(std::vector<proxy::Service> services, 
     }
     if (auto own = challenge_service(config); !own.addresses.empty()) services.push_back(std::move(own));
     for (auto& service : services)
-        if (service.mode == proxy::Mode::http && !service.is_encrypted) service.challenges = challenges_;
+        if (service.mode == proxy::Mode::http && !service.is_encrypted) service.challenges = challenges_.value;
     return services;
 }
 

@@ -13,6 +13,7 @@
 #include "lvsd/director/tls/acme_orders.hpp"
 #include "lvsd/director/tls/shared_files.hpp"
 #include "lvsd/director/tls/ticket_keys.hpp"
+#include "lvsd/director/versioned.hpp"
 #include "lvsd/proxy/service.hpp"
 #include "lvsd/state/alerts.hpp"
 
@@ -40,7 +41,10 @@ public:
     // Adds certificates and challenges to the services, and a service for port 80 if the CA needs one.
     [[nodiscard]] std::vector<proxy::Service> complete(std::vector<proxy::Service> services,
                                                        const model::Config& config) const;
-    [[nodiscard]] std::uint64_t generation() const { return generation_; }  // rises when files() or complete() change
+    // Rises when files() or complete() change.
+    [[nodiscard]] std::uint64_t generation() const {
+        return texts_.generation + served_.generation + challenges_.generation + faults_.generation;
+    }
     [[nodiscard]] const std::vector<std::string>& ticket_secrets() const { return tickets_.secrets(); }
     [[nodiscard]] const AcmeJob* job() const { return orders_.job(); }
     [[nodiscard]] const std::vector<state::Certificate>& shown() const { return shown_; }
@@ -56,11 +60,11 @@ private:
     TlsFacts facts_;
     Time deadline_{};
     bool has_config_ = false, is_used_ = false;
-    std::uint64_t seen_ = 0, generation_ = 0;   // `seen_`: the generation of our items in the set
-    std::map<std::string, std::string> texts_;  // in use, by path or host
-    std::uint64_t served_ = 0;                  // a hash of the names that the files serve, in their order
-    proxy::Challenges challenges_;
-    std::set<std::string> faults_;  // events have reported them
+    std::uint64_t seen_ = 0;                               // the generation of our items in the set
+    Versioned<std::map<std::string, std::string>> texts_;  // in use, by path or host
+    Versioned<std::uint64_t> served_;                      // a hash of the names that the files serve, in their order
+    Versioned<proxy::Challenges> challenges_;
+    Versioned<std::set<std::string>> faults_;  // events have reported them
     std::vector<state::Certificate> shown_;
 };
 

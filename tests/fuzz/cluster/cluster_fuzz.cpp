@@ -4,7 +4,7 @@
 // lvsd-link, a journal, a bundle, and the index of the store.
 #include "lvsd/cluster/io/link_wire.hpp"
 #include "lvsd/cluster/store.hpp"
-#include "lvsd/director/server_orders.hpp"
+#include "lvsd/director/cluster/server_orders.hpp"
 
 namespace {
 

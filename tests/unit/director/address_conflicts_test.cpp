@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/director/address_conflicts.hpp"
+#include "lvsd/director/addresses/address_conflicts.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

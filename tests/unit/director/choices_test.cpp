@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Two directors and the order in which they hear each other. The cluster simulator has the rest.
-#include "lvsd/director/choices.hpp"
+#include "lvsd/director/cluster/choices.hpp"
 
 #include <gtest/gtest.h>
 
 #include <array>
 
-#include "lvsd/director/closing.hpp"
+#include "lvsd/director/table/closing.hpp"
 #include "tests/unit/engine/builder.hpp"
 
 namespace lvs::director {

@@ -154,6 +154,53 @@ TEST(Director, APlanSaysThatTheFirstServiceReplacesTheEntryOfAnotherProgram) {
     EXPECT_THAT(rig.plan(router("r", 1) + service("web", 81, "'10.0.0.2:81'")).text, HasSubstr("would notice nothing"));
 }
 
+TEST(Director, WhileNothingChangesItOnlyPollsAndReportsNoNewStatus) {
+    Rig rig(router("r", 1) + service("web", 80, "'web.example:80'"));
+    rig.wait(kRouterHold);
+    ASSERT_TRUE(rig.desired().is_serving());
+    rig.director.handle(rig.now, CheckRun{rig.desired().checks.value.at(0).id, {rig.now, true}, {}});
+    rig.director.handle(rig.now, rig.host);
+    rig.director.handle(rig.now, CertificatesRead{});
+    EXPECT_FALSE(rig.director.is_due());
+    rig.steps = rig.status_changes = 0;
+    rig.wait(10s);
+    EXPECT_EQ(rig.steps, 11) << "one for wait(), and one for each second";
+    EXPECT_EQ(rig.status_changes, 0);
+}
+
+TEST(Director, APeriodicInputWithANewFactCausesAStepAndANewStatus) {
+    Rig rig(service("web", 80, "'10.0.0.1:80'"));
+    rig.wait(kRouterHold);
+    const auto id = rig.desired().checks.value.at(0).id;
+    const CheckSkipped skipped{id, "no such program"};
+    rig.director.handle(rig.now, skipped);
+    rig.host.forwards6 = false;
+    for (const auto& input : std::vector<Input>{rig.host, skipped, CheckRun{id, {rig.now, true}, {}}}) {
+        rig.status_changes = 0;
+        rig.director.handle(rig.now, input);
+        EXPECT_TRUE(rig.director.is_due()) << input.index();
+        rig.wait({});
+        EXPECT_EQ(rig.status_changes, 1) << input.index();
+    }
+}
+
+TEST(Director, AVerdictTakesOneStepAndRenewsNoLargeField) {
+    Rig rig(router("r", 1) + service("web", 80, "'10.0.0.1:80', '10.0.0.2:80'"));
+    rig.wait(kRouterHold);
+    const auto& desired = rig.desired();
+    const auto generations = [&desired] {
+        return std::vector{desired.checks.generation, desired.proxy.generation, desired.routers.generation,
+                           desired.kernel.generation, desired.handoff->serial};
+    };
+    const auto before = generations();
+    rig.steps = rig.status_changes = 0;
+    rig.director.handle(rig.now, CheckResult{desired.checks.value.at(0).id, {false, "refused"}});
+    rig.wait({});
+    EXPECT_EQ(rig.steps, 1);
+    EXPECT_EQ(rig.status_changes, 1);
+    EXPECT_EQ(generations(), before);
+}
+
 TEST(Director, ACheckThatCannotRunRaisesAnAlertAndThenGivesWay) {
     Rig rig(router("r", 1) + service("web", 80, "'10.0.0.1:80'"), false);
     const auto id = rig.desired().checks.value.at(0).id;

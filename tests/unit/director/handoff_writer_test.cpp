@@ -27,7 +27,7 @@ TEST_F(HandoffWriterTest, OrdersAreStoredOnlyByAWriteThatWorks) {
     orders.add(now, cluster::Confirmation{1});
     writer.update(now, out);
     EXPECT_FALSE(writer.on_stored(now, {1, "no space"}, out));
-    EXPECT_EQ(writer.deadline(true), now + kStoreRetry);
+    EXPECT_EQ(writer.deadline(), now + kStoreRetry);
     writer.update(now + kStoreRetry, out);
     ASSERT_EQ(writer->serial, 2U);
     EXPECT_EQ(writer.on_stored(now + kStoreRetry, {2, ""}, out), orders.version());
@@ -38,7 +38,7 @@ TEST_F(HandoffWriterTest, ANewServiceWaitsForASilentDiskOnlyUntilTheDeadline) {
     writer.own(now, ipvs::FwmarkKey{Family::ipv4, 1});
     writer.update(now, out);
     EXPECT_TRUE(writer.take_released(now).empty());
-    EXPECT_EQ(writer.take_released(writer.deadline(true).value()).size(), 1U);
+    EXPECT_EQ(writer.take_released(writer.deadline().value()).size(), 1U);
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/director/host_names.hpp"
+#include "lvsd/director/config/host_names.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

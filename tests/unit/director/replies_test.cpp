@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/director/replies.hpp"
+#include "lvsd/director/commands/replies.hpp"
 
 #include <gtest/gtest.h>
 

@@ -60,6 +60,7 @@ public:
     std::string looked_up = "10.0.0.1";  // the address of every host name
     proxy::PoolChanges pools;            // the latest changes
     bool runs_trials = true;
+    int steps = 0, status_changes = 0;
 
 private:
     void turn() {
@@ -74,6 +75,8 @@ private:
                                              .is_table_settled = true,
                                              .has_caught_up = true,
                                              .routers_run = true});
+        ++steps;
+        if (out.has_changed) ++status_changes;
         if (!out.pools.empty()) pools = out.pools;
         for (const auto& effect : out.effects)
             carry_out(effect);

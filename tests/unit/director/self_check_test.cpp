@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/director/self_check.hpp"
+#include "lvsd/director/health/self_check.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

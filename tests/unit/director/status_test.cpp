@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include "lvsd/director/health/named_checks.hpp"
 #include "lvsd/director/io/checker_status.hpp"
-#include "lvsd/director/named_checks.hpp"
 #include "lvsd/director/status/kernel_status.hpp"
 
 namespace lvs::director {

@@ -3,7 +3,7 @@
 
 #include <fmt/core.h>
 
-#include "lvsd/director/host_names.hpp"
+#include "lvsd/director/config/host_names.hpp"
 #include "lvsd/director/io/wall_time.hpp"
 #include "lvsd/director/status/event_of.hpp"
 #include "lvsd/runner/resolver.hpp"

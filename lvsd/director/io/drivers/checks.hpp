@@ -11,10 +11,10 @@
 
 #include "checkers/io/client.hpp"
 #include "lvsd/director/desired.hpp"
+#include "lvsd/director/health/named_checks.hpp"
 #include "lvsd/director/io/checker_status.hpp"
 #include "lvsd/director/io/drivers/checks_via_service.hpp"
 #include "lvsd/director/io/run.hpp"
-#include "lvsd/director/named_checks.hpp"
 #include "lvsd/runner/io/client.hpp"
 
 namespace lvs::director {

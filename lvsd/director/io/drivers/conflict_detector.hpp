@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "lvsd/director/address_conflicts.hpp"
+#include "lvsd/director/addresses/address_conflicts.hpp"
 #include "lvsd/runtime/asio.hpp"
 #include "vrrp/io/arp_probe.hpp"
 

@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/director/health/self_check.hpp"
 #include "lvsd/director/io/drivers/notifier.hpp"
-#include "lvsd/director/self_check.hpp"
 
 namespace lvs::director {
 

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/addresses/virtual_routers.hpp"
+
+#include <fmt/core.h>
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/director/commands/replies.hpp"
+#include "lvsd/director/health/self_check.hpp"
+#include "lvsd/director/status/event_of.hpp"
+
+namespace lvs::director {
+namespace {
+
+model::Config routers_of(const model::Config& config) {
+    auto out = with_balancing(config, config.global.track_self_check && !config.services.empty());
+    out.global = config.global;
+    return out;
+}
+
+std::set<std::string> group_of(const model::Config& config, const std::string& router) {
+    std::set<std::string> out{router};
+    for (const auto& group : config.sync_groups)
+        if (std::ranges::count(group.routers, router) != 0) out.insert(group.routers.begin(), group.routers.end());
+    return out;
+}
+
+// The held routers under their new names. A hold of a router that is not configured waits for that name.
+std::set<std::string> follow_routers(const std::set<std::string>& held,
+                                     const std::vector<model::RouterIdentity>& before,
+                                     const std::vector<model::RouterIdentity>& after) {
+    auto waiting = held;
+    std::set<std::string> out;
+    const auto predecessors = model::predecessors(before, after);
+    for (std::size_t i = 0; i < after.size(); ++i) {
+        if (!predecessors[i]) continue;
+        const auto& former = before[*predecessors[i]].name;
+        if (held.contains(former)) out.insert(after[i].name);
+        waiting.erase(former);
+        waiting.erase(after[i].name);
+    }
+    out.merge(waiting);
+    return out;
+}
+
+}  // namespace
+
+void VirtualRouters::on_event(Time now, const vrrp::Event& event) {
+    const auto& routers = engine_.config().routers;
+    const auto router = std::ranges::find(routers, event.router, &model::VirtualRouter::name);
+    auto shown = event_of(event, router == routers.end() ? nullptr : &*router);
+    if (router != routers.end()) shown.details.emplace_back("priority", fmt::format("{}", router->priority.value()));
+    out_.emit(event.time, std::move(shown));
+    if (event.kind != vrrp::Event::Kind::state) return;
+    replica_.redial();  // a cable may be back
+    if (!event.is_of_removed) on_role(now, {event.router, event.family, event.to == vrrp::State::master});
+}
+
+void VirtualRouters::on_role(Time now, const RoleRead& role) {
+    if (!desired_.is_ending()) engine_.on_role(now, role.router, role.family, role.is_master, out_.changes());
+    last_role_.replace(role);
+}
+
+void VirtualRouters::on_phase(Time now, Phase phase) {
+    if (phase == Phase::serving) {
+        for (const auto& router : engine_.config().routers)
+            if (handoff_->held.contains(router.name)) out_.emit(now, router_command_event(router.name, "hold"));
+    } else if (phase == Phase::stopping) {
+        for (const auto& [id, router] : sending_)
+            out_.add(Reply{id, refuse_for_stop()});
+        sending_.clear();
+    }
+}
+
+// ---- commands ---------------------------------------------------------------------------------------------
+
+// A master sends its connections before it gives up its role.
+void VirtualRouters::run(Time now, const Call& call, const dbus::OverrideRouter& command) {
+    const bool verifies = command.action == dbus::RouterAction::switchover;
+    const bool is_master =
+        engine_.is_master(command.router, Family::ipv4) || engine_.is_master(command.router, Family::ipv6);
+    if (verifies || (command.action == dbus::RouterAction::failover && is_master)) {
+        out_.add(SendConnections{call.id, verifies});
+        sending_.emplace(call.id, command.router);
+    } else {
+        steer(now, call.id, command, call.observed);
+    }
+}
+
+void VirtualRouters::finish_failovers(Time now, const Observed& observed) {
+    for (const auto& [id, error] : sent_) {
+        const auto router = sending_.extract(id);
+        if (router && error.empty())
+            steer(now, id, {router.mapped(), dbus::RouterAction::failover}, observed);
+        else if (router)
+            out_.refuse(id, ErrorName::guarded, "this director stays master: " + error);
+    }
+    sent_.clear();
+}
+
+void VirtualRouters::steer(Time now, RequestId id, const dbus::OverrideRouter& command, const Observed& observed) {
+    const auto& router = command.router;
+    const std::string action(to_string(command.action));
+    const bool holds = command.action == dbus::RouterAction::hold;
+    const bool releases = command.action == dbus::RouterAction::release;
+    const auto& config = engine_.config();
+    const bool is_known = std::ranges::count(config.routers, router, &model::VirtualRouter::name) != 0;
+    if (!is_known && !(releases && handoff_->held.contains(router)))
+        return out_.refuse(id, ErrorName::no_such_router, "there is no virtual router " + router);
+    if (!desired_.is_serving() || (is_known && !observed.routers_run))
+        return out_.refuse(id, ErrorName::not_ready, "the virtual routers are not started yet");
+    using enum Steer::Action;
+    out_.add(Steer{router, holds ? hold : releases ? release : failover});
+    out_.emit(now, router_command_event(router, action));
+    if (!holds && !releases) return out_.add(Reply{id, router_answer(router, action, true)});
+    auto held = handoff_->held;
+    for (const auto& name : group_of(config, router)) {
+        if (holds)
+            held.insert(name);
+        else
+            held.erase(name);
+    }
+    handoff_.set(&Handoff::held, held);
+    handoff_.reply_when_stored(now, id, router_answer(router, action, true), router_answer(router, action, false));
+}
+
+// ---- output -----------------------------------------------------------------------------------------------
+
+void VirtualRouters::derive() {
+    const auto& config = engine_.config();
+    record_holds();
+    if (masters_.catch_up(config_.reloads() + last_role_.generation)) {
+        std::set<std::string> masters;
+        for (const auto& router : config.routers)
+            if (engine_.is_master(router.name, Family::ipv4)) masters.insert(router.name);
+        desired_.masters.set(std::move(masters));
+    }
+    if (!desired_.is_serving()) return;
+    if (routers_.catch_up(config_.reloads())) desired_.routers.replace({routers_of(config), handoff_->held});
+}
+
+// The handoff has the identities of the routers only while one is held.
+void VirtualRouters::record_holds() {
+    const auto& config = engine_.config();
+    const bool is_reloaded = holds_.catch_up(config_.reloads());
+    if (is_reloaded) {
+        const auto held = follow_routers(handoff_->held, handoff_->routers, identities_of(config.routers));
+        handoff_.set(&Handoff::held, held);
+    }
+    if (handoff_->held.empty())
+        handoff_.set(&Handoff::routers, {});
+    else if (is_reloaded || handoff_->routers.empty())
+        handoff_.set(&Handoff::routers, identities_of(config.routers));
+}
+
+void VirtualRouters::describe(Readings& readings) const {
+    for (const auto& router : handoff_->held)
+        if (std::ranges::count(engine_.config().routers, router, &model::VirtualRouter::name) == 0)
+            readings.problems.push_back({.cause = state::Cause::absent_hold, .subject = router});
+}
+
+}  // namespace lvs::director

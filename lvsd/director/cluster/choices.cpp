@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/cluster/choices.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/base/hash.hpp"
+#include "lvsd/engine/convert.hpp"
+
+namespace lvs::director {
+namespace {
+
+// A lost ARP request costs a handshake a second.
+constexpr Duration kListenForChoices = std::chrono::seconds(1), kListenInHandshake = std::chrono::seconds(3);
+
+std::uint64_t link_id(const Endpoint& server) {
+    return hash_of(to_string(server));
+}
+
+// If no router has an address of the service, as with a firewall mark, any router may bring its clients.
+std::vector<std::string> holders_of(const model::Config& config, const model::VirtualService& service) {
+    if (service.active == model::Active::master) return {service.router};
+    std::vector<std::string> out, all;
+    const auto addresses = addresses_of(service);
+    for (const auto& router : config.routers) {
+        const auto is_ours = [&addresses](const Prefix& each) {
+            return std::ranges::count(addresses, each.address, &Endpoint::address) != 0;
+        };
+        all.push_back(router.name);
+        if (std::ranges::any_of(router.addresses, is_ours) || std::ranges::any_of(router.excluded, is_ours))
+            out.push_back(router.name);
+    }
+    return out.empty() && service.announce == model::Announce::never ? all : out;
+}
+
+const peers::RemoteChoice* find_choice(const RemoteChoices& remote, std::uint64_t service) {
+    const auto found = std::ranges::lower_bound(remote.choices, service, {}, &peers::Choice::service);
+    const bool counts =
+        found != remote.choices.end() && found->service == service && found->rank != peers::Rank::backup;
+    return counts ? &*found : nullptr;
+}
+
+// Absent: the other director has a server that this one lacks.
+std::optional<Endpoint> server_with_id(const model::VirtualService& service, std::uint64_t id) {
+    const auto found = std::ranges::find(service.servers, id, [](const auto& each) { return link_id(each.address); });
+    return found == service.servers.end() ? std::nullopt : std::optional(found->address);
+}
+
+const engine::ServerStatus* chosen_server(const engine::ServiceStatus& status) {
+    if (!status.choice) return nullptr;
+    const auto found = std::ranges::find(status.servers, status.choice->server, &engine::ServerStatus::address);
+    return found == status.servers.end() ? nullptr : &*found;
+}
+
+bool takes_out(const engine::Overrides& overrides) {
+    return overrides.admin || (overrides.weight && overrides.weight->weight.value() == 0);
+}
+
+}  // namespace
+
+void Choices::configure(const model::Config& config) {
+    auto before = std::exchange(services_, {});
+    keys_.clear();
+    for (const auto& service : config.services) {
+        if (service.select != model::Select::one) continue;
+        const auto keys = engine::service_keys(service);
+        keys_.insert(keys.begin(), keys.end());
+        const auto id = hash_of(ipvs::to_string(std::ranges::min(keys)));
+        auto& entry = services_[id] = before[id];
+        entry.name = service.name;
+        entry.routers = holders_of(config, service);
+    }
+}
+
+void Choices::wake_at(Time now, Time time) {
+    if (time > now) deadline_ = std::min(time, deadline_.value_or(time));
+}
+
+peers::Rank Choices::update_rank(Time now, Service& service, const engine::ServiceStatus& status, bool holds,
+                                 const peers::Choice* other) {
+    using enum peers::Rank;
+    const auto* server = chosen_server(status);
+    const auto choice = server != nullptr ? link_id(server->address) : 0;
+    const bool works =
+        server != nullptr && server->state == engine::ServerState::up && status.state < engine::ServiceState::sorry;
+    // A new master does not trust its failed checks yet. But its overrides apply at once.
+    if (holds && (works || (server != nullptr && takes_out(server->overrides)))) {
+        const bool is_confirmed = other != nullptr && other->rank >= former_master && other->server == choice;
+        if (!service.serving_since) service.serving_since = now;
+        service.is_settled |= is_confirmed || now >= *service.serving_since + kSettleTime;
+        if (service.is_settled) {
+            service.served = choice;
+            return master;
+        }
+        wake_at(now, *service.serving_since + kSettleTime);
+    } else {
+        service.serving_since.reset();
+        if (service.is_settled && !holds) service.former_until = now + kFormerTime;
+        service.is_settled = false;
+    }
+    wake_at(now, service.former_until);
+    if (works && now < service.former_until && choice == service.served) return former_master;
+    return holds ? new_master : backup;
+}
+
+bool Choices::should_follow(Time now, Service& service, peers::Rank rank, const peers::RemoteChoice* other) {
+    const bool loses_tie = other != nullptr && other->rank == rank && other->wins_ties;
+    if (!loses_tie || rank != peers::Rank::master || service.routers.empty()) {
+        service.tied_since.reset();
+        return loses_tie || (other != nullptr && other->rank > rank);
+    }
+    if (!service.tied_since) service.tied_since = now;
+    wake_at(now, *service.tied_since + kSettleTime);
+    return now >= *service.tied_since + kSettleTime;
+}
+
+void Choices::update(Time now, engine::Engine& engine, const RemoteChoices& remote, bool serves, engine::Changes& out) {
+    deadline_.reset();
+    own_.clear();
+    bool has_all = true;
+    for (auto& [id, service] : services_) {
+        const auto& status = *engine.service(service.name);
+        const auto is_master = [&engine](const std::string& router) {
+            return engine.is_master(router, Family::ipv4) || engine.is_master(router, Family::ipv6);
+        };
+        const bool holds = service.routers.empty() ? serves : std::ranges::any_of(service.routers, is_master);
+        const auto* other = find_choice(remote, id);
+        const auto rank = update_rank(now, service, status, holds, other);
+        const bool follows = should_follow(now, service, rank, other);
+        const auto generation = engine.generation();
+        engine.follow(now, service.name, follows ? server_with_id(*status.config, other->server) : std::nullopt, !holds,
+                      out);
+        if (engine.generation() != generation) deadline_ = now;  // the rank may be another one now
+        if (status.choice) own_.push_back({id, link_id(status.choice->server), rank});
+        has_all &= other != nullptr;
+    }
+    if (!begun_) begun_ = now;
+    const auto end = *begun_ + (remote.has_handshake ? kListenInHandshake : kListenForChoices);
+    has_listened_ = serves || has_all || !remote.is_on || now >= end;
+    if (!has_listened_) wake_at(now, end);
+}
+
+std::vector<engine::KnownChoice> Choices::known(const engine::Engine& engine) const {
+    std::vector<engine::KnownChoice> out;
+    for (const auto& [id, service] : services_)
+        if (const auto& status = *engine.service(service.name); status.choice)
+            out.push_back({service.name, status.key, *status.choice});
+    return out;
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Makes the directors of a cluster use the same server for each service with `select = "one"`. Pure.
+//
+// Every director sends its choice with a rank on the cluster link. It follows the director with the highest rank, even if
+// its own checks of that server fail. If nobody has a higher rank, its engine chooses. With equal ranks the lower id wins.
+// But if two masters of a virtual router tie, the loser waits kSettleTime: after a pause, the winner may report an old rank.
+//
+//   master         holds the address of the service, and has served it for kSettleTime or with the choice of its predecessor
+//   former_master  was `master` less than kFormerTime ago, and its server is the same and still works
+//   new_master     holds the address, and is not `master` yet
+//   backup         everything else; nobody follows it
+//
+// So a director that preempts, or that returns from a partition, takes the choice of the director that had the clients. In
+// a cluster without virtual routers, every director that serves holds the address.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "lvsd/engine/engine.hpp"
+#include "lvsd/peers/peers.hpp"
+
+namespace lvs::director {
+
+inline constexpr Duration kSettleTime = std::chrono::seconds(2), kFormerTime = std::chrono::seconds(5);
+
+struct RemoteChoices {
+    bool is_on = false;                          // the cluster link
+    bool has_handshake = false;                  // a director has sent a message, but is not trusted yet
+    std::vector<peers::RemoteChoice> choices{};  // as peers::Channel::choices()
+};
+
+class Choices {
+public:
+    void configure(const model::Config& config);  // whenever the engine gets one
+    // `serves`: the director is in a phase in which it may have clients.
+    void update(Time now, engine::Engine& engine, const RemoteChoices& remote, bool serves, engine::Changes& out);
+    [[nodiscard]] std::optional<Time> deadline() const { return deadline_; }
+
+    // False while a director that starts must still listen for the master's choices.
+    [[nodiscard]] bool has_listened() const { return has_listened_; }
+    [[nodiscard]] const std::vector<peers::Choice>& own() const { return own_; }
+    [[nodiscard]] std::vector<engine::KnownChoice> known(const engine::Engine& engine) const;
+    [[nodiscard]] const std::set<ipvs::ServiceKey>& keys() const { return keys_; }  // the keys of these services
+
+private:
+    struct Service {
+        std::string name;
+        std::vector<std::string> routers;   // one of them holds its address; empty: it needs none
+        std::optional<Time> serving_since;  // as the holder of the address
+        std::optional<Time> tied_since;     // with another master
+        bool is_settled = false;
+        Time former_until{};
+        std::uint64_t served = 0;  // the id of its last choice as `master`
+    };
+    [[nodiscard]] peers::Rank update_rank(Time now, Service& service, const engine::ServiceStatus& status, bool holds,
+                                          const peers::Choice* other);
+    [[nodiscard]] bool should_follow(Time now, Service& service, peers::Rank rank, const peers::RemoteChoice* other);
+    void wake_at(Time now, Time time);
+
+    std::map<std::uint64_t, Service> services_;  // by their id on the cluster link
+    std::set<ipvs::ServiceKey> keys_;
+    std::vector<peers::Choice> own_;
+    std::optional<Time> begun_, deadline_;
+    bool has_listened_ = false;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Queues the operator's commands until the next step, and gives each to the part that has a run() for it. A command
+// without one does not compile. Pure. Owner: the director.
+#pragma once
+
+#include <vector>
+
+#include "lvsd/director/addresses/announced_routes.hpp"
+#include "lvsd/director/addresses/virtual_routers.hpp"
+#include "lvsd/director/commands/server_commands.hpp"
+#include "lvsd/director/reload/reloader.hpp"
+
+namespace lvs::director {
+
+class Commands final : public Part {
+public:
+    Commands(RunningConfig& config, ClusterAgent& cluster, HandoffWriter& handoff, Reloader& reloader,
+             VirtualRouters& routers, AnnouncedRoutes& routes, Output& out);
+
+    void on_request(Request request);
+    void on_message(Time now, const cluster::Envelope& envelope) { servers_.on_message(now, envelope); }
+    void on_phase(Time now, Phase phase) override;
+    void update(Time now, const Observed& observed);
+    // Sends the replies that have waited for other members.
+    void send_replies(Time now) { cluster_requests_.update(now, out_.effects()); }
+
+    [[nodiscard]] Deadline deadline() const override {
+        return if_after(out_.last_step().time, cluster_requests_.deadline());
+    }
+
+private:
+    template <class C>
+    void run(Time now, const Call& call, const C& command);
+
+    const engine::Engine& engine_;
+    Reloader& reloader_;
+    VirtualRouters& routers_;
+    AnnouncedRoutes& routes_;
+    Output& out_;
+    ClusterRequests cluster_requests_;
+    ServerCommands servers_;
+    std::vector<Request> requests_;
+};
+
+}  // namespace lvs::director

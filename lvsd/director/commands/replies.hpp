@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Builds the answers to D-Bus callers (lvsd/dbus/api.md), and parses the servers and overrides in their commands. Pure.
+#pragma once
+
+#include <expected>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lvsd/cluster/rollout.hpp"
+#include "lvsd/config/config.hpp"
+#include "lvsd/dbus/command.hpp"
+#include "lvsd/engine/engine.hpp"
+#include "lvsd/engine/plan.hpp"
+
+namespace lvs::director {
+
+using dbus::ErrorName;
+
+[[nodiscard]] dbus::Answer refuse(ErrorName error, std::string text);
+[[nodiscard]] inline dbus::Answer refuse_for_stop() {
+    return refuse(ErrorName::not_ready, "lvsd is stopping");
+}
+[[nodiscard]] dbus::Answer refuse(const std::vector<config::Diagnostic>& diagnostics, Audience reader);
+[[nodiscard]] dbus::Answer plan_answer(const engine::Plan& plan, const std::vector<config::Diagnostic>& warnings,
+                                       Audience reader);
+// `plan`: the answer of this director alone.
+[[nodiscard]] dbus::Answer rollout_answer(const dbus::Answer& plan, const cluster::Rollout& rollout);
+[[nodiscard]] dbus::Answer override_answer(const std::vector<engine::ServerId>& servers, bool is_stored);
+[[nodiscard]] dbus::Answer router_answer(const std::string& router, const std::string& action, bool is_stored);
+[[nodiscard]] dbus::Answer member_answer(const std::string& action, bool is_stored);
+
+// `target` is "SERVICE/SERVER", or "SERVER" for that server in every service. SERVER is an address or a host name.
+// Without a port, every port matches. A removed server that still has an override is found too, so that the override can be dropped.
+[[nodiscard]] std::vector<engine::ServerId> servers_named(const engine::Engine& engine, const std::string& target);
+// The servers with an override that are gone, and that the host name in `target` may have had.
+[[nodiscard]] std::vector<engine::ServerId> former_addresses(const engine::Engine& engine, const std::string& target);
+
+// The change that an action on a server asks for.
+struct OverrideRequest {
+    bool is_weight = false;  // selects `weight` or `admin`; if that one is empty, the override is dropped
+    std::optional<engine::AdminOverride> admin;
+    std::optional<engine::WeightOverride> weight;
+};
+[[nodiscard]] std::expected<OverrideRequest, dbus::Answer> override_request(Time now,
+                                                                            const dbus::OverrideServer& command);
+
+}  // namespace lvs::director

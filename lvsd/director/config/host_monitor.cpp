@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/config/host_monitor.hpp"
+
+namespace lvs::director {
+
+void HostMonitor::read() {
+    if (!is_probing()) out_.add(ReadHost{&engine_.config(), engine_.binds_late()});
+}
+
+void HostMonitor::begin_probe(const model::Config& config) {
+    probe_ = Probe::asked;
+    out_.add(ReadHost{&config, engine_.binds_late()});
+}
+
+void HostMonitor::on_facts(Time now, HostFacts next) {
+    if (is_probing()) probe_ = Probe::answered;
+    if (next == facts()) return;
+    network_.set({next.full_nat, next.late.own_addresses});
+    facts_.replace(std::move(next));
+    if (out_.desired().is_ending()) return;
+    engine_.on_own_addresses(now, facts().late.own_addresses, out_.changes());
+    for (const auto family : {Family::ipv4, Family::ipv6})
+        engine_.on_late_binding(now, family, facts().late.support(family), out_.changes());
+}
+
+}  // namespace lvs::director

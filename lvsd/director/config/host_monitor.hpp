@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The facts of this machine: sysctls, addresses, routes and the IPVS module. Pure. Owner: the director.
+#pragma once
+
+#include "lvsd/director/output.hpp"
+
+namespace lvs::director {
+
+class HostMonitor final : public Part {
+public:
+    HostMonitor(engine::Engine& engine, Output& out) : engine_(engine), out_(out) {}
+
+    void read();  // for the running configuration; does nothing during a probe
+    void on_facts(Time now, HostFacts next);
+
+    // A probe reads the facts for a configuration that is about to run. `config` must be valid until the next step.
+    void begin_probe(const model::Config& config);
+    void end_probe() { probe_ = Probe::none; }
+    [[nodiscard]] bool is_probing() const { return probe_ != Probe::none; }
+    [[nodiscard]] bool is_probe_answered() const { return probe_ == Probe::answered; }
+
+    [[nodiscard]] const HostFacts& facts() const { return facts_.value; }
+    // Rises with the facts that resolve_full_nat() takes.
+    [[nodiscard]] std::uint64_t network_generation() const { return network_.generation; }
+    [[nodiscard]] std::uint64_t generation() const override { return facts_.generation; }
+
+private:
+    enum class Probe : std::uint8_t { none, asked, answered };
+
+    engine::Engine& engine_;
+    Output& out_;
+    Versioned<HostFacts> facts_;
+    Versioned<std::pair<FullNatFacts, std::vector<Prefix>>> network_;
+    Probe probe_ = Probe::none;
+};
+
+}  // namespace lvs::director

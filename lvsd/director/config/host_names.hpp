@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The addresses of servers that the configuration names by host names (`resolve`) or by SRV records. lvsd-resolver does
+// each lookup (lvsd/runner/resolver.hpp), so lvsd never waits for a name service and never parses DNS.
+//
+// A name keeps its last addresses until an answer has others. It is asked again after its TTL, but after 30 seconds at
+// the latest, because Docker gives ten minutes to addresses that can change at any time.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "lvsd/director/versioned.hpp"
+#include "lvsd/model/host_addresses.hpp"
+#include "lvsd/runner/command.hpp"
+#include "lvsd/state/events.hpp"
+
+namespace lvs::director {
+
+inline constexpr Duration kLookupTimeout = std::chrono::seconds(10);
+
+// Empty: the lookup has failed.
+[[nodiscard]] std::vector<model::HostRecord> records_in(const runner::CommandEnd& answer, const model::HostKey& key);
+
+class HostNames {
+public:
+    explicit HostNames(model::HostAddresses known) : known_{std::move(known)} {}
+
+    // Takes the names of `config`. The caller has begun a lookup for each of them.
+    void configure(const model::Config& config);
+    // Ignores an answer that only a plan has asked for.
+    void on_answer(Time now, const model::HostKey& key, const runner::CommandEnd& answer,
+                   std::vector<events::Event>& out);
+    [[nodiscard]] std::vector<model::HostKey> take_due(Time now);  // the names to look up again
+    [[nodiscard]] std::optional<Time> deadline() const {
+        return due_ == Time::max() ? std::nullopt : std::optional(due_);
+    }
+
+    [[nodiscard]] bool empty() const { return names_.empty(); }
+    [[nodiscard]] const model::HostAddresses& known() const { return known_.value; }
+    [[nodiscard]] std::uint64_t generation() const { return known_.generation; }  // rises when known() changes
+    [[nodiscard]] bool is_waiting() const { return waiting_ != 0; }  // the first lookup of some name has not ended
+    [[nodiscard]] bool is_waiting_for_address() const;               // and that name has none from the former lvsd
+    [[nodiscard]] std::vector<std::string> failures() const;  // a sentence for each name whose last lookup has failed
+
+private:
+    struct Name {
+        model::Resolve resolve = model::Resolve::start;
+        bool is_asked = false;
+        bool was_answered = false;
+        bool needs_tcp = false;  // its addresses came by TCP, so an answer by UDP may lack some
+        std::string failure;
+        Time due = Time::max();
+    };
+    std::map<model::HostKey, Name> names_;
+    Versioned<model::HostAddresses> known_;
+    std::size_t waiting_ = 0;
+    Time due_ = Time::max();  // no name is due earlier
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The health of the servers and of this director. It gives the results of checks to the engine, and derives
+// Desired::checks and Desired::trackers. Pure. Owner: the director.
+#pragma once
+
+#include <string>
+
+#include "lvsd/director/config/running_config.hpp"
+#include "lvsd/director/health/self_check.hpp"
+
+namespace lvs::director {
+
+class HealthMonitor final : public Part {
+public:
+    HealthMonitor(RunningConfig& config, const HostMonitor& host, const Tls& tls, Output& out)
+        : config_(config), host_(host), tls_(tls), out_(out) {}
+
+    void on_result(Time now, const CheckResult& result);
+    void on_run(Time now, const CheckRun& run);
+    void on_skipped(const CheckSkipped& check) { skipped_.on_skipped(engine_, check.id, check.reason); }
+    void on_failures(Time now, const ConnectionsFailed& failed);
+    void derive(Time now, const Observed& observed);
+
+    [[nodiscard]] const SelfCheck& self_check() const { return self_check_; }
+
+    void describe(Readings& readings) const override;
+    [[nodiscard]] std::uint64_t generation() const override {
+        return skipped_.generation() + desired_.trackers.generation;
+    }
+
+private:
+    void update_self_check(Time now, const Observed& observed);
+    void derive_trackers();
+
+    RunningConfig& config_;
+    const HostMonitor& host_;
+    const Tls& tls_;
+    Output& out_;
+    engine::Engine& engine_ = config_.engine();
+    Desired& desired_ = out_.desired();
+
+    SelfCheck self_check_;
+    SkippedChecks skipped_;
+    std::string certificate_error_;
+    LastSeen resolution_, certificates_;
+};
+
+}  // namespace lvs::director

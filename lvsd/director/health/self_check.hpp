@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Whether this director can balance traffic. While it cannot, its virtual routers have a priority so low that any
+// director that can takes over. If none can, the priorities keep their order and one director holds the addresses. Pure.
+#pragma once
+
+#include <array>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "lvsd/director/versioned.hpp"
+#include "lvsd/engine/engine.hpp"
+#include "lvsd/model/model.hpp"
+#include "lvsd/state/state.hpp"
+
+namespace lvs::director {
+
+// The tracker that lvsd adds to every virtual router. No tracker of the configuration can have a "/" in its name.
+inline constexpr const char* kBalancing = "lvsd/balancing";
+
+// Routers, groups and trackers of `config`, without its services. With `tracks_self_check`, every router depends on kBalancing.
+[[nodiscard]] model::Config with_balancing(const model::Config& config, bool tracks_self_check);
+
+class SelfCheck {
+public:
+    // The current reports of the parts.
+    struct Inputs {
+        std::string ipvs_error;  // empty: the kernel has the table
+        bool checks_run = true;
+        bool forwards4 = true, forwards6 = true;
+        std::string proxy_error{};  // empty: lvsd-proxy can serve all services with routes
+    };
+
+    // Records which features this configuration needs. A configuration without services needs none.
+    // `is_stock`: the kernel's own IPVS module is loaded, which needs forwarding for full NAT, too.
+    void configure(const model::Config& config, bool is_stock = false);
+    [[nodiscard]] bool needs_forwarding(Family family) const {
+        return family == Family::ipv4 ? needs_forwarding4_ : needs_forwarding6_;
+    }
+
+    // Returns true if the director became able or unable. The first call decides at once. Later a fault counts only
+    // after a delay, because the kernel may refuse a single command and the checker may be restarting. A fault of the
+    // proxy counts at once.
+    [[nodiscard]] bool update(Time now, const Inputs& inputs);
+    [[nodiscard]] state::SelfCheckFault fault() const { return fault_; }
+    [[nodiscard]] const std::string& why() const { return why_; }  // empty: it can balance traffic
+
+private:
+    static constexpr std::size_t kFaults = 5;
+
+    bool has_services_ = false;  // and another director could serve them
+    bool needs_ipvs_ = false, needs_checks_ = false, needs_forwarding4_ = false, needs_forwarding6_ = false;
+    bool has_updated_ = false;
+    std::array<std::optional<Time>, kFaults> since_;
+    state::SelfCheckFault fault_ = state::SelfCheckFault::none;
+    std::string why_;
+};
+
+// The checks that this machine cannot run, for example because their program is missing. Their servers keep the last
+// health, or get no clients if they have none yet. A check counts from its second skipped run in a row.
+class SkippedChecks {
+public:
+    void on_skipped(const engine::Engine& engine, model::CheckId id, const std::string& reason);
+    void on_run(model::CheckId id);
+    void forget_removed(const engine::Engine& engine);
+    [[nodiscard]] std::string failure() const;  // "script check of 10.0.0.11:80: ..."; empty: all checks run
+    [[nodiscard]] std::uint64_t generation() const { return lasting_.generation; }
+    // True if a service has no server for its clients, and one of its servers waits for such a check.
+    [[nodiscard]] bool leave_service_unserved(const engine::Engine& engine) const;
+
+private:
+    std::set<model::CheckId> once_;
+    Versioned<std::map<model::CheckId, std::string>> lasting_;
+};
+
+}  // namespace lvs::director

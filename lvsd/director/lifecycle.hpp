@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The phases of the director (desired.hpp), and the conditions that end each one. Only enter() writes the phase.
+// Pure. Owner: the director.
+#pragma once
+
+#include <optional>
+
+#include "lvsd/director/config/running_config.hpp"
+
+namespace lvs::director {
+
+// The longest wait of the virtual routers for the checks and the table, and again for the master's connections.
+inline constexpr Duration kRouterHold = std::chrono::seconds(10);
+
+class Lifecycle final : public Part {
+public:
+    struct Progress {            // as the other parts report it
+        bool has_table = false;  // the kernel has the engine's table, or cannot take it
+        bool may_preempt =
+            false;               // this director agrees with the others, and has closed the sessions of former servers
+        bool is_stored = false;  // nothing waits for the state directory
+    };
+
+    Lifecycle(const Start& start, RunningConfig& config, HostMonitor& host, HandoffWriter& handoff, Output& out)
+        : config_(config),
+          host_(host),
+          handoff_(handoff),
+          out_(out),
+          has_former_warden_(start.has_warden),
+          resumes_(start.resumes) {}
+
+    void read_kernel(Time now, const model::Config& config);  // in the phase `reading`, with the first configuration
+    void on_table(const ipvs::Table& table);
+    void request_stop(Time now, Signal signal);  // only the first signal counts
+
+    // Absent: the phase stays.
+    [[nodiscard]] std::optional<Phase> next_phase_to_stop(Time now, const Observed& observed,
+                                                          peers::Membership membership) const;
+    [[nodiscard]] std::optional<Phase> next_phase(Time now, const Observed& observed, Progress progress) const;
+    void enter(Time now, Phase phase, const Observed& observed);
+
+    [[nodiscard]] bool is_stop_requested() const { return stop_.has_value(); }
+    [[nodiscard]] bool has_served() const { return has_served_; }
+
+    [[nodiscard]] Deadline deadline_in_any_phase() const override;
+    void describe(Readings& readings) const override;
+    [[nodiscard]] std::uint64_t generation() const override { return static_cast<std::uint64_t>(desired_.phase); }
+
+private:
+    enum class Reading : std::uint8_t { begin, host, names, table, done };
+    struct Stop {
+        Signal signal = Signal::stop;
+        Time warden_deadline{};  // a restart waits until then for a warden that is starting
+    };
+    [[nodiscard]] bool is_prepared(const Observed& observed, Progress progress) const;
+    [[nodiscard]] bool can_detach(const Observed& observed) const;
+    void begin_stop(Time now, const Observed& observed);
+
+    RunningConfig& config_;
+    HostMonitor& host_;
+    HandoffWriter& handoff_;
+    Output& out_;
+    engine::Engine& engine_ = config_.engine();
+    Desired& desired_ = out_.desired();
+
+    const bool has_former_warden_, resumes_;  // as in Start
+    Reading reading_ = Reading::begin;
+    Time phase_ends_ = Time::max();
+    std::optional<Stop> stop_;
+    bool has_served_ = false;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Collects the output of the director's parts: the desired state, and the effects of one step in their order. Pure.
+#pragma once
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "lvsd/director/part.hpp"
+
+namespace lvs::director {
+
+class Output {
+public:
+    explicit Output(const engine::Engine& engine) : engine_(engine) {}
+
+    [[nodiscard]] Desired& desired() { return desired_; }  // each field has one part that writes it
+    [[nodiscard]] const Desired& desired() const { return desired_; }
+
+    [[nodiscard]] engine::Changes& changes() { return changes_; }  // for the engine; they come before the next effect
+    [[nodiscard]] Effects& effects();
+    void add(Effect effect) { effects().push_back(std::move(effect)); }
+    void emit(Time now, events::Event event) { add(Emit{std::move(event), now}); }
+    void emit(Time now, std::vector<events::Event> events);
+    void refuse(RequestId id, dbus::ErrorName error, std::string text);
+    void set_patch(engine::Patch patch) { outbox_.patch = std::move(patch); }
+    void set_pools(proxy::PoolChanges pools) { outbox_.pools = std::move(pools); }
+    [[nodiscard]] bool has_patch() const { return outbox_.patch.has_value(); }
+
+    // Ends a step. The status has changed if the step has an event, or if `status_generation` is new.
+    [[nodiscard]] Outbox take(Time now, std::uint64_t status_generation);
+    struct LastStep {
+        Time time{};
+        bool had_patch = false, had_effects = false;
+    };
+    [[nodiscard]] const LastStep& last_step() const { return last_step_; }
+
+private:
+    void emit_changes();
+
+    const engine::Engine& engine_;
+    Desired desired_;
+    Outbox outbox_;
+    engine::Changes changes_;
+    LastStep last_step_;
+    LastSeen status_;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/reload/planner.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "checkers/checkers.hpp"
+#include "lvsd/model/tcp_proxy.hpp"
+
+namespace lvs::director {
+namespace {
+
+constexpr std::size_t kMaxTrials = 1000;
+constexpr Duration kTrialsLast = std::chrono::minutes(1);
+constexpr Duration kKnownNameWait = std::chrono::seconds(1);
+constexpr Duration kTrialStart = std::chrono::seconds(3);     // for the checker to start on a busy machine
+constexpr Duration kLongestTrial = std::chrono::seconds(10);  // with the lookups, less than callers of D-Bus wait
+
+}  // namespace
+
+CertificateFiles Planner::certificates_after(const Reload& reload) const {
+    return tls_.preview(reload.candidate->files.certificates, reload.missing_files());
+}
+
+std::vector<config::Diagnostic> Planner::errors_of(const Reload& reload) const {
+    const auto& errors = reload.candidate->loaded.diagnostics;
+    if (!errors.empty() || reload.command.force) return errors;
+    return lost_certificates(engine_.config(), tls_.state().files(), reload.next(config_), certificates_after(reload),
+                             reload.command.path);
+}
+
+void Planner::begin(Time now, Reload& reload) {
+    const auto& next = reload.next(config_);
+    for (const auto& [key, resolve] : host_names_in(next)) {
+        reload.answers[key];
+        out_.add(LookUp{key});
+    }
+    reload.needs_table = !desired_.kernel.value.is_used && reload.candidate->has_ipvs && next.needs_ipvs();
+    if (reload.needs_table) out_.add(ReadTable{});
+    reload.deadline = now + kKnownNameWait;
+}
+
+bool Planner::advance(Time now, Reload& reload, const Observed& observed) {
+    using enum Reload::Stage;
+    const auto has_result = [](const auto& trial) { return trial.second.has_value(); };
+    if (reload.stage == resolving && has_addresses(now, reload) && (reload.table || !reload.needs_table)) {
+        make_plan(now, reload, observed, {});
+        if (reload.plan.new_checks.empty() || reload.reader != Audience::admins) return true;
+        if (reload.applies() && !reload.plan.depends_on_trials) {  // only the plan without trials can show that
+            // This reload does not wait for checks, but it repeats what its plan has reported.
+            if (!planned_trials_.empty() && now - planned_ < kTrialsLast)
+                make_plan(now, reload, observed, std::exchange(planned_trials_, {}));
+            return true;
+        }
+        auto& checks = reload.plan.new_checks;
+        checks.resize(std::min(checks.size(), kMaxTrials));
+        Duration longest{};
+        for (const auto& wanted : checks) {
+            reload.trials[wanted.id];
+            longest = std::max(longest, wanted.check.timeout);
+        }
+        reload.stage = trying;
+        reload.deadline = now + std::min(longest + kTrialStart, kLongestTrial);
+    }
+    if (reload.stage == trying && (reload.deadline <= now || std::ranges::all_of(reload.trials, has_result))) {
+        planned_ = now;
+        planned_trials_.clear();
+        for (const auto& wanted : reload.plan.new_checks) {
+            if (const auto& trial = reload.trials.at(wanted.id))
+                planned_trials_.push_back(*trial);
+            else if (wanted.check.timeout + kTrialStart > kLongestTrial)  // any other one has not begun yet
+                planned_trials_.push_back({wanted, false, "no result within " + lvs::to_string(kLongestTrial)});
+        }
+        make_plan(now, reload, observed, planned_trials_);
+        return true;
+    }
+    return false;
+}
+
+// A name server that is down delays a reload only briefly if every name has an address already.
+bool Planner::has_addresses(Time now, Reload& reload) const {
+    const auto is_open = [](const auto& entry) { return !entry.second; };
+    const auto is_new = [this](const auto& entry) {
+        return !entry.second && !config_.names().known().contains(entry.first);
+    };
+    if (std::ranges::any_of(reload.answers, is_open) && reload.deadline > now) return false;
+    reload.deadline.reset();  // every lookup ends within kLookupTimeout
+    return std::ranges::none_of(reload.answers, is_new);
+}
+
+// Why the self-check would fail with the new configuration. Empty: it would pass, or it fails already.
+std::string Planner::self_check_error_after(Time now, const Reload& reload, const model::Config& next,
+                                            const Observed& observed, bool guesses) const {
+    if (!self_check_.why().empty()) return {};
+    SelfCheck::Inputs inputs{observed.ipvs_error, true, host_.facts().forwards4, host_.facts().forwards6};
+    if (guesses && !config_.resolution().needs_ipvs && !reload.candidate->has_ipvs)
+        inputs.ipvs_error = "its module may be missing";
+    auto occupied = reload.candidate->occupied;
+    for (const auto& service : desired_.proxy.value)
+        for (const auto& own : service.addresses)
+            std::erase_if(occupied, [&own](const Endpoint& each) { return model::overlap(each, own); });
+    if (!occupied.empty()) inputs.proxy_error = "another program listens on " + to_string(*occupied.begin());
+    SelfCheck check;
+    check.configure(next, host_.facts().full_nat.is_stock());
+    (void)check.update(now, inputs);
+    return check.why();
+}
+
+void Planner::make_plan(Time now, Reload& reload, const Observed& observed, std::vector<engine::Trial> trials) const {
+    engine::PlanFacts facts{.kernel = reload.table ? *reload.table : observed.table,
+                            .owned = observed.owned,
+                            .interfaces = reload.candidate->interfaces,
+                            .trials = std::move(trials),
+                            .uncertified = tls_.state().files().names_without(certificates_after(reload)),
+                            .kinds = checkers::kinds(),
+                            .is_stock = host_.facts().full_nat.is_stock(),
+                            .reader = reload.reader};
+    auto addresses = config_.names().known();
+    for (const auto& [key, answer] : reload.answers) {
+        if (auto records = records_in(answer.value_or(runner::CommandEnd{}), key); !records.empty())
+            addresses.insert_or_assign(key, std::move(records));
+        if (!addresses.contains(key)) facts.unresolved.push_back(key.name);
+    }
+    const auto resolved = config_.preview(reload.next(config_), addresses);
+    const auto& next = resolved ? *resolved : reload.next(config_);
+    facts.self_check_error = self_check_error_after(now, reload, next, observed, true);
+    reload.self_check_error =
+        facts.self_check_error.empty() ? "" : self_check_error_after(now, reload, next, observed, false);
+    reload.plan = engine::make_plan(now, engine_, next, facts);
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Makes the plan of a reload: it looks up the host names, and tries the new checks. It changes nothing that runs.
+// Pure. Owner: the Reloader.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "lvsd/director/health/self_check.hpp"
+#include "lvsd/director/reload/reload.hpp"
+#include "lvsd/director/tls/tls_agent.hpp"
+
+namespace lvs::director {
+
+class Planner {
+public:
+    Planner(const RunningConfig& config, const HostMonitor& host, const TlsAgent& tls, const SelfCheck& self_check,
+            Output& out)
+        : config_(config), host_(host), tls_(tls), self_check_(self_check), out_(out) {}
+
+    [[nodiscard]] std::vector<config::Diagnostic> errors_of(const Reload& reload) const;  // empty: it can be planned
+    void begin(Time now, Reload& reload);
+    // Returns true once, when Reload::plan is complete.
+    [[nodiscard]] bool advance(Time now, Reload& reload, const Observed& observed);
+
+private:
+    [[nodiscard]] bool has_addresses(Time now, Reload& reload) const;
+    [[nodiscard]] CertificateFiles certificates_after(const Reload& reload) const;
+    [[nodiscard]] std::string self_check_error_after(Time now, const Reload& reload, const model::Config& next,
+                                                     const Observed& observed, bool guesses) const;
+    void make_plan(Time now, Reload& reload, const Observed& observed, std::vector<engine::Trial> trials) const;
+
+    const RunningConfig& config_;
+    const HostMonitor& host_;
+    const TlsAgent& tls_;
+    const SelfCheck& self_check_;
+    Output& out_;
+    const engine::Engine& engine_ = config_.engine();
+    const Desired& desired_ = out_.desired();
+
+    std::vector<engine::Trial> planned_trials_;  // the last that have run; the next reload reports them, too
+    Time planned_{};
+};
+
+}  // namespace lvs::director

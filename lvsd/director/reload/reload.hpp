@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// One request for a plan, an apply or a rollback. It goes through these stages, and a plan ends after `trying`. The stages
+// in brackets are those of a rollout.
+//
+//   waiting ─► loading ─► [distributing] ─► resolving (host names) ─► trying (new checks) ─► [planned ─► accepted]
+//   ─► probing (this machine) ─► commit ─► [switched]
+//
+// Files: reloader.cpp (the queue and the stages), planner.cpp (`resolving` and `trying`), rollouts.cpp (the other directors).
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lvsd/director/config/running_config.hpp"
+#include "lvsd/engine/plan.hpp"
+
+namespace lvs::director {
+
+struct Reload {
+    enum class Stage : std::uint8_t {
+        waiting,
+        loading,
+        distributing,
+        resolving,
+        trying,
+        planned,
+        accepted,
+        probing,
+        switched
+    };
+    enum class Role : std::uint8_t { alone, coordinator, participant, follower };  // a follower loads the head
+    enum class Purpose : std::uint8_t { plan, apply, rollback };
+    struct Participation {  // in a rollout
+        cluster::DirectorId coordinator = 0;
+        std::uint64_t epoch = 0;
+        cluster::RevisionId revision = 0;  // 0: none
+        Time expires{};
+        std::vector<std::uint64_t> former{};  // as in cluster::Prepare
+        bool may_switch = false, is_finished = false;
+    };
+    std::optional<RequestId> id;  // absent: nobody waits for a reply
+    dbus::Apply command{};        // in the queue its path is never empty
+    Purpose purpose = Purpose::apply;
+    std::uint32_t number = 0;            // as in dbus::Rollback
+    Audience reader = Audience::admins;  // the caller; no check runs for one who is no admin
+    Role role = Role::alone;
+    cluster::Blob files{};  // null: those on the disk
+    Participation part{};
+    Stage stage = Stage::waiting;
+    std::optional<ConfigLoaded> candidate{};
+    LookupAnswers answers{};
+    std::map<model::CheckId, std::optional<engine::Trial>> trials{};
+    bool needs_table = false;  // lvsd does not use IPVS yet, so it does not know the entries of other programs
+    std::optional<ipvs::Table> table{};
+    Deadline deadline{};  // ends this stage
+    engine::Plan plan{};
+    std::string self_check_error{};  // as in `plan`, but without guesses
+    [[nodiscard]] bool applies() const { return purpose != Purpose::plan; }
+    // Only an operator who applies the files of this director removes its certificates.
+    [[nodiscard]] MissingFiles missing_files() const {
+        if (files) return MissingFiles::retain;
+        return command.force ? MissingFiles::remove_also_overwritten : MissingFiles::remove;
+    }
+    [[nodiscard]] bool is_signal() const { return !id && role == Role::alone; }
+    // These two need the candidate.
+    [[nodiscard]] const model::Config& next(const RunningConfig& running) const {
+        return candidate->is_same ? running.written() : *candidate->loaded.config;
+    }
+    [[nodiscard]] std::string changes_text(const RunningConfig& running) const {
+        return config::to_string(candidate->is_same ? config::Changes{}
+                                                    : config::diff(running.written(), next(running)));
+    }
+};
+
+}  // namespace lvs::director

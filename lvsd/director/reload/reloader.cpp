@@ -1,0 +1,324 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/reload/reloader.hpp"
+
+#include <fmt/core.h>
+#include <algorithm>
+
+#include "lvsd/base/messages.hpp"
+#include "lvsd/director/commands/replies.hpp"
+
+namespace lvs::director {
+namespace {
+
+constexpr std::size_t kMaxPlans = 8, kMaxReloads = 64;
+constexpr Duration kMemberWait = std::chrono::seconds(2);
+
+}  // namespace
+
+void Reloader::start(Time now, ConfigLoaded loaded) {
+    Reload first{.id = std::nullopt, .command = {}, .candidate = std::move(loaded)};
+    const auto* summary =
+        cluster_.history().entries().empty() ? "first start" : "the files have changed before a start";
+    cluster_.history().record_start(now, rollouts_.revision_of(first, summary), first.candidate->files.bundle);
+    commit(now, first);
+    out_.emit(now, events::daemon_event(ev::start, Level::notice, "started",
+                                        {{"version", LVSD_VERSION},
+                                         {"config", config_.path()},
+                                         {"routers", fmt::format("{}", engine_.config().routers.size())},
+                                         {"services", fmt::format("{}", engine_.config().services.size())}}));
+}
+
+// ---- the queue --------------------------------------------------------------------------------------------
+
+void Reloader::queue(RequestId id, const dbus::Plan& command) {
+    const auto reader = command.is_authorized ? Audience::admins : Audience::everybody;
+    queue_reload({.id = id, .command = {.path = command.path}, .purpose = Reload::Purpose::plan, .reader = reader});
+}
+
+void Reloader::queue(RequestId id, const dbus::Apply& command) {
+    queue_reload({.id = id, .command = command});
+}
+
+void Reloader::queue(RequestId id, const dbus::Rollback& command) {
+    queue_reload({.id = id,
+                  .command = {.force = true, .rollout = command.rollout},
+                  .purpose = Reload::Purpose::rollback,
+                  .number = command.number});
+}
+
+void Reloader::on_signal() {
+    if (desired_.is_ending()) return;
+    dbus::Apply command;
+    command.rollout.scope = dbus::Scope::local;
+    queue_reload({.id = std::nullopt, .command = command});
+}
+
+void Reloader::on_prepare(Time now, cluster::DirectorId from, const cluster::Prepare& prepare) {
+    const auto is_open = [](const Reload& each) { return each.part.revision != 0 && !each.part.is_finished; };
+    auto reload = rollouts_.reload_for(now, from, prepare);
+    if (lifecycle_.is_stop_requested() || !prepare.files)
+        rollouts_.reply(reload, refuse_for_stop());
+    else if (std::ranges::any_of(reloads_, is_open))
+        rollouts_.reply(reload, refuse(ErrorName::not_ready, "another apply is under way; try again"));
+    else
+        queue_reload(std::move(reload));
+}
+
+// Every user may ask for a plan. So plans have a lower limit, and reloads do not wait for those that have not begun.
+void Reloader::queue_reload(Reload reload) {
+    if (reloads_.size() >= (reload.applies() ? kMaxReloads : kMaxPlans))
+        return rollouts_.reply(
+            reload, refuse(ErrorName::not_ready, "too many plans and reloads wait for their files; try again"));
+    if (reload.command.path.empty()) reload.command.path = config_.path();
+    if (reload.is_signal()) ++desired_.reload_signals;
+    const auto is_waiting_plan = [](const Reload& each) {
+        return !each.applies() && each.stage == Reload::Stage::waiting;
+    };
+    const auto place = reload.applies() ? std::ranges::find_if(reloads_, is_waiting_plan) : reloads_.end();
+    reloads_.insert(place, std::move(reload));
+}
+
+// True: reloads must wait.
+bool Reloader::follow_head(Time now) {
+    const auto next = cluster_.follow_head(now, out_.effects());
+    if (next == ClusterAgent::Next::load_head)
+        reloads_.push_front({.id = std::nullopt,
+                             .command = {.path = config_.path(), .force = true},
+                             .role = Reload::Role::follower,
+                             .files = cluster_.history().head(now)->files});
+    return next == ClusterAgent::Next::wait;
+}
+
+void Reloader::on_phase(Time, Phase phase) {
+    if (phase != Phase::stopping) return;
+    for (const auto& reload : reloads_)
+        rollouts_.reply(reload, refuse_for_stop());
+    reloads_.clear();
+    rollouts_.answer_all();
+}
+
+// ---- the answers that a reload waits for ------------------------------------------------------------------
+
+void Reloader::on_loaded(ConfigLoaded loaded) {
+    if (!reloads_.empty()) reloads_.front().candidate = std::move(loaded);
+}
+
+void Reloader::on_resolved(const Resolved& resolved) {
+    if (reloads_.empty() || reloads_.front().stage > Reload::Stage::resolving) return;
+    auto& answers = reloads_.front().answers;
+    if (const auto found = answers.find(resolved.key); found != answers.end()) found->second = resolved.answer;
+}
+
+void Reloader::on_table(ipvs::Table table) {
+    if (!reloads_.empty() && reloads_.front().needs_table) reloads_.front().table = std::move(table);
+}
+
+void Reloader::on_trial(const TrialRun& run) {
+    if (reloads_.empty()) return;
+    auto& reload = reloads_.front();
+    const auto& checks = reload.plan.new_checks;
+    const auto check = std::ranges::lower_bound(checks, run.id, {}, &engine::CheckWanted::id);
+    if (const auto trial = reload.trials.find(run.id);
+        reload.stage == Reload::Stage::trying && trial != reload.trials.end() && !trial->second)
+        trial->second = {*check, run.verdict.up, std::string(run.verdict.reason), run.verdict.weight_percent};
+}
+
+void Reloader::on_written(Time now, const FilesWritten& written) {
+    cluster_.on_written(now, written, out_.effects());
+    // An operator who has edited such a file waits for its reload, which would read the other text.
+    std::erase_if(reloads_, [this](const Reload& reload) {
+        const bool is_void = !cluster_.replaced().empty() && reload.id && reload.purpose == Reload::Purpose::apply &&
+                             reload.command.path == config_.path();
+        if (is_void)
+            rollouts_.reply(reload,
+                            refuse(ErrorName::refused, "another apply came first: " + cluster_.replaced().front()));
+        return is_void;
+    });
+}
+
+void Reloader::on_message(Time now, const cluster::Envelope& envelope) {
+    if (const auto* prepare = std::get_if<cluster::Prepare>(&envelope.message))
+        on_prepare(now, envelope.peer, *prepare);
+    if (const auto* vote = std::get_if<cluster::Vote>(&envelope.message)) rollouts_.on_vote(envelope.peer, *vote);
+    const auto* go = std::get_if<cluster::Switch>(&envelope.message);
+    const auto* finish = std::get_if<cluster::Finish>(&envelope.message);
+    for (auto& reload : reloads_) {
+        reload.part.may_switch |= go != nullptr && go->revision == reload.part.revision;
+        reload.part.is_finished |= finish != nullptr && finish->revision == reload.part.revision;
+    }
+}
+
+// ---- the stages -------------------------------------------------------------------------------------------
+
+void Reloader::update(Time now, const Observed& observed) {
+    while (!lifecycle_.is_stop_requested()) {
+        if ((reloads_.empty() || reloads_.front().stage == Reload::Stage::waiting) && follow_head(now)) {
+            if (!reloads_.empty()) reloads_.front().deadline.reset();
+            break;
+        }
+        if (reloads_.empty() || !advance(now, reloads_.front(), observed)) break;
+        reloads_.pop_front();
+    }
+}
+
+// Returns true if the request has ended.
+bool Reloader::advance(Time now, Reload& reload, const Observed& observed) {
+    using enum Reload::Stage;
+    if (rollouts_.has_left(now, reload)) return true;
+    if (reload.stage == distributing) reload.stage = resolving;  // the last step has sent the files
+    if (reload.stage == waiting && !begin_loading(now, reload)) return true;
+    if (reload.stage == loading && reload.candidate && !begin_planning(now, reload)) return true;
+    const bool has_plan = planner_.advance(now, reload, observed);
+    if (has_plan && decide(now, reload)) return true;
+    if (reload.stage == planned && rollouts_.accept(now, reload)) return true;
+    if (reload.stage == accepted && reload.part.may_switch) begin_probing(reload);
+    if (reload.stage != probing || !host_.is_probe_answered()) return false;
+    host_.end_probe();
+    apply(now, reload);
+    reload.stage = switched;
+    return reload.part.revision == 0;
+}
+
+// Returns false if the reload is refused. An apply waits a moment for members that are about to connect.
+bool Reloader::begin_loading(Time now, Reload& reload) {
+    if (reload.applies() && reload.role == Reload::Role::alone && reload.command.rollout.scope != dbus::Scope::local &&
+        cluster_.replica().is_catching_up()) {
+        if (!reload.deadline) reload.deadline = now + kMemberWait;
+        if (reload.deadline > now) return true;
+    }
+    reload.deadline.reset();
+    if (!rollouts_.choose_files(now, reload)) return false;
+    reload.stage = Reload::Stage::loading;
+    out_.add(rollouts_.read_request(reload));
+    return true;
+}
+
+// Returns false if the configuration is refused. The other directors get the files before a coordinator plans.
+bool Reloader::begin_planning(Time now, Reload& reload) {
+    if (const auto errors = planner_.errors_of(reload); !errors.empty()) {
+        refuse_reload(now, reload, errors, refuse(errors, reload.reader));
+        return false;
+    }
+    const bool coordinates = reload.role == Reload::Role::coordinator;
+    if (coordinates && !rollouts_.begin(now, reload)) return false;
+    if (reload.part.revision != 0) cluster_.history().propose(reload.candidate->files.bundle->hash);
+    planner_.begin(now, reload);
+    reload.stage = coordinates ? Reload::Stage::distributing : Reload::Stage::resolving;
+    return true;
+}
+
+// Returns true if the request has ended.
+bool Reloader::decide(Time now, Reload& reload) {
+    if (!reload.applies()) {
+        rollouts_.reply(reload, plan_answer(reload.plan, reload.candidate->loaded.warnings, reload.reader));
+        return true;
+    }
+    std::string why;
+    if (reload.plan.needs_force() && !reload.command.force)
+        why = reload.plan.guard + "; to do it anyway: lvsctl apply --force";
+    else if (reload.part.revision != 0)
+        why = rollouts_.objection_to(reload);
+    if (!why.empty()) {
+        refuse_reload(now, reload, {config::public_error(reload.command.path, why)}, refuse(ErrorName::guarded, why));
+        return true;
+    }
+    reload.stage = Reload::Stage::planned;
+    reload.deadline.reset();
+    if (reload.part.revision == 0) begin_probing(reload);
+    return false;
+}
+
+void Reloader::begin_probing(Reload& reload) {
+    reload.stage = Reload::Stage::probing;
+    host_.begin_probe(reload.next(config_));
+}
+
+void Reloader::refuse_reload(Time now, const Reload& reload, const std::vector<config::Diagnostic>& why,
+                             dbus::Answer answer) {
+    if (reload.role == Reload::Role::follower) {
+        auto text = "cannot load the configuration of the history: " + text_for(Audience::everybody, why.front());
+        if (text != cluster_.why_behind()) out_.add(LogWarning{why.front()});
+        cluster_.fall_behind(now, std::move(text), out_.effects());
+    } else if (reload.applies()) {
+        // Another file says nothing about the next reload or start.
+        if (reload.command.path == config_.path() && !reload.files)
+            last_attempt_.replace({now, text_for(Audience::everybody, why.front())});
+        for (const auto& diagnostic : why) {
+            auto event =
+                events::daemon_event(ev::reload_refused, Level::error, text_for(Audience::everybody, diagnostic));
+            event.log_message = config::to_string(diagnostic);
+            out_.emit(now, std::move(event));
+        }
+        out_.emit(now, events::daemon_event(ev::reload_refused, Level::error,
+                                            "the configuration was refused, nothing was changed",
+                                            {{"errors", fmt::format("{}", why.size())}}));
+    }
+    rollouts_.reply(reload, std::move(answer));
+}
+
+void Reloader::apply(Time now, Reload& reload) {
+    for (const auto& warning : reload.candidate->loaded.warnings)
+        out_.add(LogWarning{warning});
+    for (const auto& change : reload.plan.settings)
+        if (change.needs_restart) out_.add(LogWarning{{reload.command.path, 0, 0, to_string(change)}});
+    const auto changes = reload.changes_text(config_);
+    if (reload.role == Reload::Role::alone)
+        cluster_.history().record(now, rollouts_.revision_of(reload, changes), reload.candidate->files.bundle);
+    commit(now, reload);
+    out_.emit(now, events::daemon_event(ev::reload, Level::notice, "configuration reloaded",
+                                        {{"generation", fmt::format("{}", config_.reloads())},
+                                         {"changes", changes},
+                                         {"routers", fmt::format("{}", engine_.config().routers.size())},
+                                         {"services", fmt::format("{}", engine_.config().services.size())}}));
+    reload.plan.guard.clear();  // the guard did not apply, or was overridden
+    rollouts_.reply(reload, plan_answer(reload.plan, reload.candidate->loaded.warnings, reload.reader));
+}
+
+void Reloader::commit(Time now, Reload& reload) {
+    config_.commit(now, *reload.candidate, reload.answers);
+    tls_.on_reload(now, reload.missing_files());
+    if (!reload.trials.empty()) take_trials(now, reload);
+    last_attempt_.replace({now, ""});
+}
+
+// A new server that has just passed its checks need not wait for them again.
+void Reloader::take_trials(Time now, const Reload& reload) {
+    std::set<model::CheckId> awaited;
+    for (const auto* service : engine_.service_list())
+        for (const auto& server : service->servers)
+            if (server.state == engine::ServerState::starting)
+                awaited.insert(server.checks.begin(), server.checks.end());
+    for (const auto& [id, trial] : reload.trials)
+        if (trial && trial->passed && awaited.contains(id) && trial->check.check.start == model::Health::unknown &&
+            engine_.has_check(trial->check))
+            engine_.on_verdict(now, id, {true, trial->reason, trial->weight_percent}, out_.changes());
+}
+
+// ---- output -----------------------------------------------------------------------------------------------
+
+void Reloader::derive() {
+    desired_.is_reloading = std::ranges::any_of(reloads_, &Reload::is_signal);
+    const bool tries = !reloads_.empty() && reloads_.front().stage == Reload::Stage::trying;
+    if (tries == desired_.trials.value.empty())
+        desired_.trials.replace(tries ? reloads_.front().plan.new_checks : std::vector<engine::CheckWanted>());
+}
+
+bool Reloader::has_rollout() const {
+    return std::ranges::any_of(reloads_, [](const Reload& each) { return each.role != Reload::Role::alone; });
+}
+
+Deadline Reloader::deadline() const {
+    if (reloads_.empty() || lifecycle_.is_stop_requested()) return rollouts_.deadline();
+    const auto& reload = reloads_.front();
+    if (reload.stage == Reload::Stage::distributing || host_.is_probe_answered()) return kAtOnce;
+    return earliest({rollouts_.deadline(), reload.deadline, if_after(out_.last_step().time, reload.part.expires)});
+}
+
+void Reloader::describe(Readings& readings) const {
+    auto& shown = readings.daemon.config;
+    shown.last_attempt = wall_time_in(readings, last_attempt_.value.time);
+    shown.last_ok = last_attempt_.value.error.empty();
+    shown.last_error = last_attempt_.value.error;
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/reload/rollouts.hpp"
+
+#include <fmt/format.h>
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/base/messages.hpp"
+#include "lvsd/director/commands/replies.hpp"
+
+namespace lvs::director {
+namespace {
+
+using dbus::Scope;
+
+constexpr Duration kLongestRollout = std::chrono::minutes(3);  // for a coordinator that hangs
+constexpr std::size_t kLongestSummary = 200;
+
+std::string key_place(const model::Cluster& cluster) {
+    return cluster.key_file.empty() ? "cluster.key in the state directory" : cluster.key_file;
+}
+
+std::string absentees_text(const std::vector<cluster::MemberStatus>& members) {
+    std::string out;
+    for (const auto& member : members)
+        if (!member.is_connected)
+            out += fmt::format("{} cannot be reached{}{}; ", member.name, member.why.empty() ? "" : ": ", member.why);
+    return out;
+}
+
+}  // namespace
+
+void Rollouts::reply(const Reload& reload, dbus::Answer answer) {
+    if (reload.part.revision != 0) return send_vote(reload, std::move(answer));
+    if (reload.id) out_.add(Reply{*reload.id, std::move(answer)});
+}
+
+cluster::Revision Rollouts::revision_of(const Reload& reload, std::string summary) {
+    if (summary.size() > kLongestSummary) summary.replace(kLongestSummary, std::string::npos, "...");
+    auto restricted = reload.candidate->files.restricted;
+    for (const auto& entry : cluster_.history().entries())  // the files of a rollback are not on the disk
+        if (entry.files == reload.files) restricted = entry.revision.restricted;
+    return {
+        .id = cluster_.replica().random(),
+        .user = reload.command.rollout.user,
+        .director = config_.reloads() == 0 ? cluster_.name_in(reload.next(config_).cluster) : cluster_.replica().name(),
+        .summary = std::move(summary),
+        .confirm_within = reload.command.rollout.confirm_within,
+        .texts = reload.candidate->files.texts,
+        .restricted = std::move(restricted)};
+}
+
+// ---- before a reload reads its files ----------------------------------------------------------------------
+
+bool Rollouts::choose_files(Time now, Reload& reload) {
+    const auto& command = reload.command;
+    if (reload.role != Reload::Role::alone || !reload.applies()) return true;
+    if (reload.purpose == Reload::Purpose::rollback) {
+        const auto* entry = cluster_.history().find(now, reload.number);
+        if (entry == nullptr) {
+            reply(reload,
+                  refuse(ErrorName::invalid_argument,
+                         reload.number == 0
+                             ? "the history has no other configuration"
+                             : fmt::format("the history has no configuration {}; see lvsctl history", reload.number)));
+            return false;
+        }
+        reload.files = entry->files;
+        reload.number = entry->revision.number;
+        // Files that came from one director's disk may be right only there.
+        if (cluster_.history().head(now)->revision.is_local && entry->revision.is_local)
+            reload.command.rollout.scope = Scope::local;
+    }
+    if (cluster_.replica().members().empty()) reload.command.rollout.scope = Scope::local;
+    if (command.rollout.scope != Scope::local || reload.files || command.rollout.confirm_within != Duration{})
+        reload.role = Reload::Role::coordinator;
+    return true;
+}
+
+ReadConfig Rollouts::read_request(const Reload& reload) const {
+    ReadConfig out{reload.command.path, reload.files, std::nullopt};
+    if (reload.role != Reload::Role::coordinator && reload.role != Reload::Role::participant) return out;
+    out.known = cluster_.history().distributed();
+    const auto& former = reload.role == Reload::Role::coordinator ? config_.files().texts : reload.part.former;
+    out.known->insert(out.known->end(), former.begin(), former.end());
+    return out;
+}
+
+// ---- the coordinator --------------------------------------------------------------------------------------
+
+bool Rollouts::begin(Time now, Reload& reload) {
+    const auto& command = reload.command;
+    const auto members =
+        command.rollout.scope == Scope::local ? std::vector<cluster::MemberStatus>() : cluster_.replica().members();
+    if (const auto absent = absentees_text(members); !absent.empty() && command.rollout.scope != Scope::partial) {
+        reply(reload, refuse(ErrorName::unreachable,
+                             absent + "nothing was changed. With --partial lvsd goes on, and a member "
+                                      "catches up when it returns; --local changes only this director"));
+        return false;
+    }
+    auto revision =
+        revision_of(reload, reload.purpose == Reload::Purpose::rollback ? fmt::format("rollback to {}", reload.number)
+                                                                        : reload.changes_text(config_));
+    revision.is_local = members.empty();
+    tls_.offer(now, reload.candidate->files.certificates);
+    reload.part = {cluster_.replica().id(), cluster_.replica().epoch(cluster_.replica().id()), revision.id,
+                   now + kLongestRollout};
+    cluster::Prepare prepare{std::move(revision), reload.candidate->files.bundle, command.force, config_.files().texts};
+    rollouts_.push_back({cluster::Rollout(now, cluster_.replica(), std::move(prepare), members), *reload.id});
+    reload.id.reset();
+    return true;
+}
+
+void Rollouts::on_vote(cluster::DirectorId from, const cluster::Vote& vote) {
+    for (auto& each : rollouts_)
+        each.rollout.on_vote(from, vote);
+}
+
+// After a failure the reply waits until this director has gone back.
+void Rollouts::update(Time now, const std::deque<Reload>& reloads) {
+    std::erase_if(rollouts_, [&](Coordinated& each) {
+        each.rollout.update(now, cluster_.replica());
+        const bool is_open = std::ranges::any_of(reloads, [&each](const Reload& reload) {
+            return reload.role == Reload::Role::follower || reload.part.revision == each.rollout.revision().id;
+        });
+        if (!each.rollout.has_ended() || is_open) return false;
+        const auto& failure = each.rollout.failure();
+        if (failure.empty()) {
+            out_.add(Reply{each.id, rollout_answer(each.own, each.rollout)});
+        } else if (each.own.error) {
+            out_.add(Reply{each.id, std::move(each.own)});
+        } else {
+            const auto text = failure + "; all directors keep the former configuration";
+            auto event = events::daemon_event(
+                ev::reload_refused, Level::error,
+                "an apply has failed, and the journal says why; all directors keep the former configuration");
+            event.log_message = text;  // the refusal of another director may quote the file
+            out_.emit(now, std::move(event));
+            out_.add(Reply{each.id, refuse(ErrorName::refused, text)});
+        }
+        return true;
+    });
+}
+
+void Rollouts::answer_all() {
+    for (const auto& each : rollouts_)
+        out_.add(
+            Reply{each.id, each.rollout.is_committed() ? rollout_answer(each.own, each.rollout) : refuse_for_stop()});
+    rollouts_.clear();
+}
+
+Deadline Rollouts::deadline() const {
+    Deadline due;
+    for (const auto& each : rollouts_)
+        due = earliest({due, if_after(out_.last_step().time, each.rollout.deadline())});
+    return due;
+}
+
+// ---- every director of a rollout --------------------------------------------------------------------------
+
+Reload Rollouts::reload_for(Time now, cluster::DirectorId from, cluster::Prepare prepare) const {
+    Reload reload{.id = std::nullopt,
+                  .command = {.force = prepare.force},
+                  .role = Reload::Role::participant,
+                  .files = prepare.files,
+                  .part = {from, cluster_.replica().epoch(from), prepare.revision.id, now + kLongestRollout,
+                           std::move(prepare.former)}};
+    reload.command.rollout.confirm_within = prepare.revision.confirm_within;
+    return reload;
+}
+
+// A reload that waits for its files, or for the facts of this machine, must take that answer first.
+bool Rollouts::has_left(Time now, Reload& reload) const {
+    auto& part = reload.part;
+    if (part.revision == 0) return false;
+    part.is_finished |= cluster_.replica().epoch(part.coordinator) != part.epoch || now >= part.expires;
+    return part.is_finished && reload.stage != Reload::Stage::probing &&
+           (reload.stage != Reload::Stage::loading || reload.candidate);
+}
+
+// Why this director refuses the files of a rollout, although they are valid. Empty: it does not.
+std::string Rollouts::objection_to(const Reload& reload) const {
+    const auto& disk = reload.candidate->disk;
+    const auto& next = reload.next(config_).cluster;
+    const auto& name = next.name;
+    if (!disk.error.empty()) return "cannot " + disk.error + "; `systemctl reload lvsd` writes no file";
+    if (reload.role == Reload::Role::participant && !name.empty() && name != cluster_.replica().name())
+        return fmt::format("`name` of [cluster] is \"{}\", but all directors get this file; remove that line", name);
+    const bool has_others = reload.command.rollout.scope != Scope::local;
+    if (has_others && !next.channel)
+        return "`channel = false` ends the link that this apply needs; run lvsctl apply --local on each director";
+    if (has_others && reload.candidate->files.key.value_or("") != config_.files().key.value_or(""))
+        return fmt::format(
+            "{} does not have the cluster's key, and an apply cannot change the key; copy the key there from {}, or "
+            "put the new key on all directors and run `systemctl reload lvsd` on each",
+            key_place(next),
+            next.key_file == config_.files().cluster.key_file ? "another member" : key_place(config_.files().cluster));
+    if (reload.command.force) return {};
+    if (has_others && !reload.self_check_error.empty())
+        return fmt::format("{} could not balance traffic afterwards: {}; to do it anyway: lvsctl apply --force",
+                           cluster_.replica().name(), reload.self_check_error);
+    if (disk.edited.empty()) return {};
+    const bool is_here = reload.role == Reload::Role::coordinator;
+    return fmt::format(
+        "{} {}. To replace it anyway, with a copy in the state directory: lvsctl apply --force",
+        fmt::join(disk.edited, ", "),
+        is_here ? "has changes that are not in force, and the apply would replace it"
+                : "was edited by hand there, and the apply would replace it; put what differs into [director.NAME]");
+}
+
+// The state directory must first know that the files may be on the disk without being committed.
+bool Rollouts::accept(Time now, Reload& reload) {
+    if (!cluster_.is_history_stored(now)) return false;
+    if (reload.command.rollout.confirm_within != Duration{} && !cluster_.store_failure().empty()) {
+        reply(reload,
+              refuse(ErrorName::not_ready, cluster_.store_failure() + ", so --confirm would not outlive a restart"));
+        return true;
+    }
+    const auto* head = cluster_.history().head(now);
+    cluster::Vote vote{.revision = reload.part.revision,
+                       .last_number = cluster_.history().last_number(),
+                       .has_it = head != nullptr && head->files->hash == reload.candidate->files.bundle->hash &&
+                                 !head->lapses() && !reload.candidate->disk.differs &&
+                                 reload.command.rollout.confirm_within == Duration{},
+                       .changes = !reload.plan.empty()};
+    for (const auto& router : engine_.config().routers)
+        vote.masters += engine_.is_master(router.name, Family::ipv4) || engine_.is_master(router.name, Family::ipv6);
+    if (reload.role == Reload::Role::coordinator)
+        vote.notes = cluster_.unknown_directors(reload.candidate->files);
+    else
+        vote.notes = engine::warnings(reload.plan);
+    for (const auto& path : reload.candidate->disk.edited)
+        vote.notes.push_back(path +
+                             " was edited by hand, and is replaced; `replaced` in the state directory has a copy");
+    cluster_.replica().send(reload.part.coordinator, std::move(vote));
+    cluster_.set_replaceable(reload.role == Reload::Role::coordinator ? config_.files().texts : reload.part.former);
+    reload.stage = Reload::Stage::accepted;
+    return false;
+}
+
+void Rollouts::send_vote(const Reload& reload, dbus::Answer answer) {
+    cluster_.replica().send(reload.part.coordinator, cluster::Vote{reload.part.revision, answer.error_text});
+    for (auto& each : rollouts_)
+        if (each.rollout.revision().id == reload.part.revision) each.own = std::move(answer);
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/tls/tls_agent.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace lvs::director {
+
+TlsAgent::TlsAgent(std::string seed, CertificateFiles& local, const engine::Engine& engine, ClusterAgent& cluster,
+                   Output& out)
+    : local_(local), engine_(engine), cluster_(cluster), out_(out), tls_(std::move(seed)) {
+    out_.desired().tls = &tls_;
+}
+
+void TlsAgent::on_read(CertificatesRead read) {
+    if (read.has_changed || read.files.faults() != local_.faults()) tls_.on_files();
+    local_ = std::move(read.files);
+}
+
+void TlsAgent::offer(Time now, const CertificateFiles& candidate) {
+    tls_.offer(now, cluster_.replica().shared(), candidate);
+}
+
+CertificateFiles TlsAgent::preview(const CertificateFiles& candidate, MissingFiles missing) const {
+    return tls_.preview(cluster_.replica().shared(), candidate, missing);
+}
+
+void TlsAgent::update(Time now, const Observed& observed, bool has_rollout) {
+    auto& replica = cluster_.replica();
+    const auto& config = engine_.config();
+    const auto is_master = [this](const model::VirtualRouter& router) {
+        return engine_.is_master(router.name, Family::ipv4) || engine_.is_master(router.name, Family::ipv6);
+    };
+    // Few configurations need the roles, and there can be a thousand routers.
+    const bool is_any_master =
+        !config.acme.accept_terms || config.routers.empty() || std::ranges::any_of(config.routers, is_master);
+    const bool is_applying = has_rollout || cluster_.is_writing(now);
+    TlsFacts facts{.id = replica.id(),
+                   .name = replica.name(),
+                   .connected = replica.connected(),
+                   .is_settled = replica.is_settled(),
+                   .is_shared = replica.is_shared_everywhere(),
+                   .is_serving = out_.desired().is_serving() && !is_applying,  // an order needs the files of an apply
+                   .is_master = is_any_master,
+                   .key_generation = replica.key_generation(),
+                   .removed = replica.removed()};
+    facts.members.emplace();
+    for (const auto& member : replica.members())
+        facts.members->insert(member.id);
+    std::vector<events::Event> events;
+    if (!tls_.update(now, observed.wall_seconds, replica.shared(), std::move(facts), config, local_, events)) return;
+    out_.emit(now, std::move(events));
+    out_.desired().ticket_secrets.set(tls_.ticket_secrets());
+    updated_.replace(now);
+}
+
+void TlsAgent::describe(Readings& readings) const {
+    tls_.add_problems(readings.problems);
+    readings.certificates = tls_.shown();
+}
+
+}  // namespace lvs::director

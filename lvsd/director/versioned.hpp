@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Values that count their own changes. The writer of such a value need not know its readers, and sets no flag for them.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+
+namespace lvs::director {
+
+template <class T>
+struct Versioned {
+    T value{};
+    std::uint64_t generation = 0;  // rises with every new value
+    void set(T next) {
+        if (next != value) replace(std::move(next));
+    }
+    void replace(T next) { edit() = std::move(next); }
+    T& edit() {  // for a change in place
+        ++generation;
+        return value;
+    }
+};
+
+// The generation that a reader has last acted on. Generations only rise, so the sum of several is a generation, too.
+class LastSeen {
+public:
+    [[nodiscard]] bool is_behind(std::uint64_t generation) const { return seen_ != generation; }
+    // Returns whether it was behind.
+    bool catch_up(std::uint64_t generation) {
+        const bool was_behind = is_behind(generation);
+        seen_ = generation;
+        return was_behind;
+    }
+    [[nodiscard]] bool has_seen_any() const { return seen_ != 0; }
+
+private:
+    std::uint64_t seen_ = 0;
+};
+
+}  // namespace lvs::director
