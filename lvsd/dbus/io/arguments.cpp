@@ -2,6 +2,7 @@
 #include "lvsd/dbus/io/arguments.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace lvs::dbus {
 
@@ -16,7 +17,15 @@ bool Arguments::check(int result) {
 
 std::string Arguments::text() {
     const char* value = nullptr;
-    return check(sd_bus_message_read(call_, "s", &value)) ? value : "";
+    return check(sd_bus_message_read(call_, "s", &value)) ? bounded(value) : "";
+}
+
+// Errors and the questions to polkit repeat a text, and a bus drops the sender of a message that is too large.
+std::string Arguments::bounded(std::string_view value) {
+    constexpr std::size_t kMaxText = 65'536;
+    if (value.size() <= kMaxText) return std::string(value);
+    refuse(fmt::format("a text has {} bytes; expected at most {}", value.size(), kMaxText));
+    return {};
 }
 
 std::uint32_t Arguments::number() {
@@ -29,12 +38,14 @@ void Arguments::read_options(const std::vector<Option>& known) {
     std::vector<std::string_view> names;
     for (const auto& option : known)
         names.push_back(option.name);
+    std::set<std::string> given;
     check(sd_bus_message_enter_container(call_, 'a', "{sv}"));
     while (!error_ && check(sd_bus_message_enter_container(call_, 'e', "sv"))) {
         const auto name = text();
         const auto option = std::ranges::find(known, name, &Option::name);
         if (option == known.end())
             return refuse(fmt::format("there is no option {}; expected one of {}", name, fmt::join(names, ", ")));
+        if (!given.insert(name).second) return refuse(fmt::format("the option {} is given twice", name));
         read_value(*option);
         check(sd_bus_message_exit_container(call_));
     }
@@ -47,7 +58,7 @@ void Arguments::read_value(const Option& option) {
         return value;
     };
     if (const auto* flag = std::get_if<bool*>(&option.value)) **flag = read("b", 0) != 0;
-    if (const auto* string = std::get_if<std::string*>(&option.value)) **string = read("s", "");
+    if (const auto* string = std::get_if<std::string*>(&option.value)) **string = bounded(read("s", ""));
     if (const auto* count = std::get_if<std::optional<std::uint32_t>*>(&option.value)) **count = read("u", 0U);
     if (const auto* span = std::get_if<Duration*>(&option.value)) {
         constexpr std::uint64_t kLongest = 50ULL * 365 * 86'400 * 1'000'000;  // its end must fit into a Time

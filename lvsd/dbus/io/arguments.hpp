@@ -42,6 +42,7 @@ public:
     [[nodiscard]] sd_bus_message* call() const { return call_; }
 
 private:
+    [[nodiscard]] std::string bounded(std::string_view value);
     void read_value(const Option& option);
     bool check(int result);  // the result of sd-bus; true: it has read something
 
