@@ -308,6 +308,7 @@ std::optional<std::string> dropping_chain(const Ruleset& ruleset, const Arrival&
     const auto first_states = ruleset.has_notrack ? kNew | kUntracked : kNew;
     const Packet packet{.family = arrival.family,
                         .protocol = arrival.protocol,
+                        .source = {arrival.source},
                         .destination = {arrival.destination, arrival.port},
                         .states = arrival.is_invalid ? kInvalid : first_states,
                         .is_syn = !arrival.is_invalid,

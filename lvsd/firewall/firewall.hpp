@@ -26,16 +26,16 @@ namespace lvs::firewall {
 
 struct Ruleset;
 
-// A packet from another host that belongs to no tracked connection. Its source is unknown.
+// A packet from another host that belongs to no tracked connection.
 struct Arrival {
     Family family = Family::ipv4;
-    std::uint8_t protocol = 0;  // IPPROTO_*
-    std::uint16_t port = 0;     // its destination; 0: unknown
-    std::optional<IpAddress> destination{};
-    std::string interface {};           // empty: any except lo
-    std::uint32_t interface_index = 0;  // 0: unknown
-    bool is_invalid = false;            // its conntrack state; false: "new", and with TCP it is a SYN
-    bool is_forwarded = false;          // it passes the hook "forward" instead of "input"
+    std::uint8_t protocol = 0;                         // IPPROTO_*
+    std::uint16_t port = 0;                            // its destination; 0: unknown
+    std::optional<IpAddress> source{}, destination{};  // absent: unknown
+    std::string interface {};                          // empty: any except lo
+    std::uint32_t interface_index = 0;                 // 0: unknown
+    bool is_invalid = false;                           // its conntrack state; false: "new", and with TCP it is a SYN
+    bool is_forwarded = false;                         // it passes the hook "forward" instead of "input"
 };
 // The base chain that surely drops the packet, as nft(8) names it: "inet filter input". Nothing: the packet can pass, NAT
 // can redirect it, or it can reach an expression that lvsd does not know.

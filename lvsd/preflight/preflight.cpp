@@ -374,18 +374,33 @@ private:
         }
     }
 
-    // Conntrack has not seen the SYN that a server answers.
-    [[nodiscard]] bool drops_nat_responses() const {
-        std::set<Family> families;
+    // The interface on which the responses of a server arrive. Empty: unknown, as with a virtual MAC.
+    [[nodiscard]] std::string server_interface(const IpAddress& address) const {
+        const auto found = facts_.nat_servers.find(address);
+        if (found == facts_.nat_servers.end()) return {};
+        for (const auto& router : config_.routers)
+            if (router.virtual_mac && router.interface == found->second) return {};
+        return found->second;
+    }
+
+    // Conntrack has not seen the SYN that a server answers. One server stands for its service.
+    void check_nat_responses() {
         for (const auto& service : config_.services) {
             if (!uses_nat(service) || service.protocol != model::Protocol::tcp) continue;
-            for (const auto& server : service.servers)
-                if (server.forward == model::Forward::nat) families.insert(service.family);
+            const auto server = std::ranges::find(service.servers, model::Forward::nat, &model::RealServer::forward);
+            if (server == service.servers.end()) continue;
+            firewall::Arrival response{
+                .family = service.family, .protocol = kTcp, .is_invalid = true, .is_forwarded = true};
+            if (server->host.empty()) response.source = server->address.address;
+            response.interface = server_interface(server->address.address);
+            const auto chain = dropping_chain(response);
+            if (!chain) continue;
+            return add(fmt::format("the firewall drops the responses of the real servers (chain {}), which have "
+                                   "`ct state invalid` while net.ipv4.vs.conntrack is 0; accept them, or set that "
+                                   "sysctl to 1 and accept established connections",
+                                   *chain),
+                       "sysctl -w net.ipv4.vs.conntrack=1");
         }
-        for (const auto family : families)
-            if (dropping_chain({.family = family, .protocol = kTcp, .is_invalid = true, .is_forwarded = true}))
-                return true;
-        return false;
     }
 
     void check_nat() {
@@ -396,10 +411,7 @@ private:
             add("nftables has a flowtable and net.ipv4.vs.conntrack is 1: connections through IPVS can hang, because "
                 "their "
                 "packets bypass it; do not add the traffic of virtual services to the flowtable");
-        if (!facts_.conntrack && drops_nat_responses())
-            add("a forward chain of nftables drops packets with `ct state invalid` and net.ipv4.vs.conntrack is 0: it "
-                "drops the responses of the real servers; accept these responses before, or set that sysctl to 1",
-                "sysctl -w net.ipv4.vs.conntrack=1");
+        if (!facts_.conntrack) check_nat_responses();
     }
 
     void check_forwarding() {

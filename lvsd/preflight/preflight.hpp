@@ -29,6 +29,7 @@ struct HostFacts {
     std::map<std::string, std::uint64_t> mtus{};     // by interface
     std::map<std::string, std::uint32_t> indexes{};  // by interface
     std::map<IpAddress, std::string> tunnels{};      // by server behind a tunnel: the interface that leads there
+    std::map<IpAddress, std::string> nat_servers{};  // likewise for servers with NAT, if only one does
 };
 
 // The virtual addresses, and their interfaces.

@@ -28,6 +28,12 @@ std::span<const std::uint8_t> bytes_of(const sockaddr* address) {
     return {};
 }
 
+void add_nat_server(const IpAddress& address, HostFacts& out) {
+    if (out.ruleset.tables.empty() || out.nat_servers.contains(address)) return;
+    const auto route = route_to(address);
+    if (route && route->interfaces.size() == 1) out.nat_servers[address] = route->interfaces.front();
+}
+
 void read_interfaces(HostFacts& out) {
     const Fd any(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
     for (const auto& name : interface_names()) {
@@ -145,6 +151,7 @@ HostFacts read_host_facts(const model::Config& config) {
             add_local(source, out.local);
         for (const auto& server : service.servers) {
             const auto& address = server.address.address;
+            if (server.forward == model::Forward::nat && server.host.empty()) add_nat_server(address, out);
             if (server.forward != model::Forward::tun || out.tunnels.contains(address)) continue;
             if (const auto route = route_to(address); route && !route->interfaces.empty())
                 out.tunnels[address] = route->interfaces.front();

@@ -148,6 +148,15 @@ def test_a_firewall_that_drops_what_tracking_cannot_follow(cluster, check):
     assert check(config(cluster)) == check(config(cluster, more='forward = "dr"')) == (0, [])
 
 
+def test_a_forward_chain_is_judged_for_the_responses_of_the_servers(cluster, check):
+    for rules, drops in {"iifname wg0 accept; ct state invalid drop": True, "iifname eth1 accept; ct state invalid drop": False,
+                         "ip saddr 172.17.0.0/16 accept; ct state invalid drop": True, "iif eth1 ct state invalid drop": True,
+                         "policy drop": True, "policy drop; ip saddr 10.78.0.0/24 accept": False}.items():
+        cluster["d1"].run(["nft", "flush ruleset; table inet t { chain c { type filter hook forward priority 0; %s; }; }" % rules])
+        found = ["drops the responses of the real servers (chain inet t c)" in message for _, message, _ in check(config(cluster))[1]]
+        assert found == ([True] if drops else []), rules
+
+
 def test_a_tunnel_to_the_other_family_prevents_synchronisation(cluster, check):
     mixed = config(cluster, more='forward = "tun"\n').replace("10.78.0.11", "2001:db8:78::b")
     assert [message for _, message, _ in check(mixed)[1] if "synchronises no connections at all" in message]
