@@ -2,6 +2,7 @@
 #include "lvsd/director/config/former_addresses.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace lvs::director {
@@ -13,12 +14,6 @@ bool has_same_entry(const model::RealServer& a, const model::RealServer& b) {
 
 // `like` is a successor. Unlike `former`, it has the settings of the file, from before full NAT was resolved.
 void add_former(model::VirtualService& service, const model::RealServer& former, model::RealServer like) {
-    for (auto& pool : service.pools) {
-        const auto found = std::ranges::find(pool.servers, like.address, &model::PoolServer::endpoint);
-        if (found == pool.servers.end()) continue;
-        const auto checks = found->checks;
-        pool.servers.emplace_back(former.address, former.host).checks = checks;
-    }
     like.address = former.address;
     like.host = former.host;
     like.weight = former.weight;
@@ -44,6 +39,7 @@ public:
     }
 
     Stays add_to(model::VirtualService& next, const Stays& before) const {
+        if (next.has_routes()) return add_to_pools(next, before);
         std::set<Endpoint> listed;
         for (const auto& server : next.servers)
             listed.insert(server.address);
@@ -70,6 +66,50 @@ public:
     }
 
 private:
+    // Two names can have one address, so only a pool shows which server replaces which.
+    Stays add_to_pools(model::VirtualService& next, const Stays& before) const {
+        Stays out;
+        for (std::size_t i = 0; i < std::min(next.pools.size(), config_.pools.size()); ++i) {
+            const auto& had = config_.pools[i].servers;
+            const auto has = next.pools[i].servers;
+            const std::set<Endpoint> were_listed(had.begin(), had.end()), listed(has.begin(), has.end());
+            for (const auto& former : had) {
+                if (former.host.empty() || listed.contains(former)) continue;
+                const auto known = before.contains(former) ? before.at(former) : Stay{now_ + next.drain_timeout, {}};
+                Stay stay{known.deadline, {}};
+                for (const auto& each : has) {
+                    const bool is_new =
+                        !were_listed.contains(each) || std::ranges::count(known.successors, each.endpoint()) != 0;
+                    if (is_new && !each.host.empty()) stay.successors.push_back(each.endpoint());
+                }
+                if (!needs(former, stay) || !add_to_pool(next, next.pools[i], former)) continue;
+                auto& all = out[former];
+                all.deadline = stay.deadline;
+                all.successors.insert(all.successors.end(), stay.successors.begin(), stay.successors.end());
+            }
+        }
+        return out;
+    }
+
+    // False: the server has no checks, or `next` uses its address with other ones.
+    bool add_to_pool(model::VirtualService& next, model::Pool& pool, model::PoolServer former) const {
+        const auto& server = *std::ranges::find(config_.servers, former.endpoint(), &model::RealServer::address);
+        if (server.checks.empty() || (next.sorry_server && next.sorry_server->address == server.address)) return false;
+        const auto listed = std::ranges::find(next.servers, server.address, &model::RealServer::address);
+        if (listed != next.servers.end()) {
+            if (listed->checks != server.checks) return false;
+            former.host = listed->host;
+        } else {
+            auto copy = server;
+            copy.forward = next.servers.front().forward;  // as before full NAT was resolved
+            copy.sources.clear();
+            copy.has_siblings = true;
+            next.servers.push_back(std::move(copy));
+        }
+        pool.servers.push_back(std::move(former));
+        return true;
+    }
+
     [[nodiscard]] bool is_awaited(const Endpoint& successor) const {
         const auto found = servers_.find(successor);
         if (found == servers_.end()) return true;

@@ -162,5 +162,44 @@ TEST_P(NewAddress, LeavesNoFormerOneThatHasFailed) {
     EXPECT_EQ(serving(), "");
 }
 
+struct TwoNames : testing::Test {
+    void answer(const char* name, const char* address) {
+        rig.hosts[name] = address;
+        rig.wait(31s);
+    }
+    void pass_checks() {
+        for (const auto& check : rig.desired().checks.value)
+            rig.director.handle(rig.now, CheckResult{check.id, {true, ""}});
+        rig.wait(1s);
+    }
+    std::string serving() const {  // the last digits of the addresses, by pool
+        std::string out;
+        for (const auto& pool : rig.desired().proxy.value.at(0).pools) {
+            for (const auto& member : pool.servers)
+                if (member.weight != 0) out += to_string(member.address.address).back();
+            out += ';';
+        }
+        return out;
+    }
+    Rig rig{
+        "[virtual_service.s]\naddress = '192.0.2.1:80'\nresolve = 'follow'\ncheck = 'tcp'\n"
+        "drain_timeout = '10m'\nroutes = [{ path = '/a', servers = ['one:80'] }, { servers = ['two:80'] }]",
+        false};
+};
+
+TEST_F(TwoNames, ThatPartAndMeetLeaveEachPoolItsOwnFormerServer) {
+    for (const auto& names : {std::array{"one", "two"}, std::array{"two", "one"}}) {
+        pass_checks();
+        EXPECT_EQ(serving(), "1;1;");
+        answer("one", "10.0.0.2");
+        answer("two", "10.0.0.3");
+        EXPECT_EQ(serving(), "1;1;");
+        pass_checks();
+        for (const auto* name : names)
+            answer(name, "10.0.0.1");
+        EXPECT_EQ(serving(), "2;3;");
+    }
+}
+
 }  // namespace
 }  // namespace lvs::director

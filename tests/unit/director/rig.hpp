@@ -57,8 +57,9 @@ public:
     std::vector<std::string> warnings;
     ipvs::Table foreign;  // the entries of other programs
     HostFacts host;
-    std::string looked_up = "10.0.0.1";  // the address of every host name
-    proxy::PoolChanges pools;            // the latest changes
+    std::string looked_up = "10.0.0.1";        // the address of every host name
+    proxy::PoolChanges pools;                  // the latest changes
+    std::map<std::string, std::string> hosts;  // exceptions to `looked_up`
     bool runs_trials = true;
     int steps = 0, status_changes = 0;
 
@@ -93,9 +94,11 @@ private:
         if (std::holds_alternative<ReadConfig>(effect)) director.handle(now, ConfigLoaded{.loaded = file_});
         if (std::holds_alternative<ReadHost>(effect)) director.handle(now, host);
         if (std::holds_alternative<ReadTable>(effect)) director.handle(now, TableFound{foreign});
-        if (const auto* lookup = std::get_if<LookUp>(&effect))
-            director.handle(
-                now, Resolved{lookup->key, {.output = runner::print_answer({{{*IpAddress::parse(looked_up)}}, 30})}});
+        if (const auto* lookup = std::get_if<LookUp>(&effect)) {
+            const auto& name = lookup->key.name;
+            const auto address = IpAddress::parse(hosts.contains(name) ? hosts.at(name) : looked_up);
+            director.handle(now, Resolved{lookup->key, {.output = runner::print_answer({{{*address}}, 30})}});
+        }
         if (const auto* line = std::get_if<LogWarning>(&effect)) warnings.push_back(line->warning.message);
         if (const auto* reply = std::get_if<Reply>(&effect)) answer_ = reply->answer;
     }
