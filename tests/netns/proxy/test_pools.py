@@ -167,3 +167,13 @@ def test_idle_clients_of_one_service_lock_nobody_out_and_raise_an_alert(site, mo
     wait_for(lambda: "more clients of web" in str(site.director.status()["daemon"]), PATIENCE, "the alert is raised")
     assert servers_of([site.ask(port=81)]) == {"1": 1}
     assert {client.result().status for client in idle} == {200}
+
+
+def test_the_plan_says_when_a_new_route_costs_the_persistent_clients_of_another(site):
+    text = f"[server_group.g]\nservers = [{ONE}, {TWO}]\n{WEB}persistence = '1h'\nroutes = [%s{{ name = 'all', group = 'g' }}]"
+    site.start(text % "")
+    for route, moves in (("{ path = '/a', group = 'g' },", False), ("{ path = '/a', group = 'g', scheduler = 'lc' },", True)):
+        file = site.node.directory / "next.toml"
+        file.write_text(f'global.workers = 1\nmetrics.listen = "127.0.0.1:9650"\n{text % route}')
+        plan = site.node.run(["lvsctl", "--socket", site.director.socket, "plan", file], check=False).stdout
+        assert ("persistent clients of all" in plan) == moves, plan
