@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
 
 #include "lvsd/ctl/cells.hpp"
 #include "lvsd/ctl/patterns.hpp"
@@ -112,24 +114,22 @@ std::string for_checks(const Snapshot& snapshot, const Filter& filter, F visit) 
 
 // ---- JSON
 
+// Only one row at a time is a tree, because a tree of all servers costs memory.
 class List {
 public:
-    // Adds `object`, a JSON object with at least one member, and puts the members `leading` in front of its own.
-    void add(std::string_view leading, std::string_view object) {
-        text_ += text_.size() == 1 ? "" : ",";
-        text_ += '{';
-        text_ += leading;
-        text_ += object.substr(1);
+    // `row` gets the members of `object`, a JSON text, behind its own.
+    void add(boost::json::object row, std::string_view object) {
+        const auto members = boost::json::parse(object);
+        for (const auto& each : members.as_object())
+            row[each.key()] = each.value();
+        if (text_.size() > 1) text_ += ',';
+        text_ += boost::json::serialize(row);
     }
     [[nodiscard]] std::string done() { return std::move(text_) + "]"; }
 
 private:
     std::string text_ = "[";
 };
-
-std::string member(std::string_view name, const std::string& value) {
-    return fmt::format("\"{}\":{},", name, json_text(value));
-}
 
 }  // namespace
 
@@ -138,7 +138,7 @@ std::string services_json(const Snapshot& snapshot, const Filter& filter) {
     (void)for_services(snapshot, filter, [&](const Service& service) {
         auto alone = service;
         alone.servers.clear();
-        list.add("", to_json(alone));
+        list.add({}, to_json(alone));
     });
     return list.done();
 }
@@ -146,7 +146,7 @@ std::string services_json(const Snapshot& snapshot, const Filter& filter) {
 std::string servers_json(const Snapshot& snapshot, const Filter& filter) {
     List list;
     (void)for_servers(snapshot, filter, [&](const Service& service, const Server& server) {
-        list.add(member("service", service.name), to_json(server));
+        list.add({{"service", service.name}}, to_json(server));
     });
     return list.done();
 }
@@ -154,9 +154,7 @@ std::string servers_json(const Snapshot& snapshot, const Filter& filter) {
 std::string routers_json(const Snapshot& snapshot, const Filter& filter) {
     List list;
     (void)for_instances(snapshot, filter, [&](const Router& router, const RouterInstance& instance) {
-        const auto leading = member("router", router.name) + member("interface", router.interface) +
-                             fmt::format("\"vrid\":{},", router.vrid);
-        list.add(leading, to_json(instance));
+        list.add({{"router", router.name}, {"interface", router.interface}, {"vrid", router.vrid}}, to_json(instance));
     });
     return list.done();
 }
@@ -164,7 +162,7 @@ std::string routers_json(const Snapshot& snapshot, const Filter& filter) {
 std::string checks_json(const Snapshot& snapshot, const Filter& filter) {
     List list;
     (void)for_checks(snapshot, filter, [&](const Service& service, const Server& server, const Check& check) {
-        list.add(member("service", service.name) + member("server", to_string(server.address)), to_json(check));
+        list.add({{"service", service.name}, {"server", to_string(server.address)}}, to_json(check));
     });
     return list.done();
 }

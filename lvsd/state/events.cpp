@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/state/events.hpp"
 
+#include <boost/json/serialize.hpp>
+
 namespace lvs::events {
 namespace {
 
@@ -79,26 +81,22 @@ std::vector<Field> log_fields(const Event& event) {
 }
 
 std::string to_json(const Event& event) {
-    using state::json_text;
+    using state::to_utf8;
     const auto us = std::chrono::duration_cast<std::chrono::microseconds>(event.time.time_since_epoch()).count();
-    auto out =
-        fmt::format("{{\"sequence\":{},\"time_us\":{},\"event\":{},\"severity\":{},\"subject\":{}", event.sequence, us,
-                    json_text(event.name()), json_text(to_string(event.level)), json_text(to_string(event.subject)));
-    const auto member = [&out](std::string_view name, std::string_view value) {
-        out += fmt::format(",\"{}\":{}", name, json_text(value));
-    };
-    member("object", event.object);
-    member("message", event.message);
-    member("from", event.from);
-    member("to", event.to);
-    member("reason", event.reason);
-    out += ",\"details\":{";
-    bool first = true;
-    for (const auto& [name, value] : event.details) {
-        out += fmt::format("{}{}:{}", first ? "" : ",", json_text(name), json_text(value));
-        first = false;
-    }
-    return out + "}}";
+    boost::json::object details;
+    for (const auto& [name, value] : event.details)
+        details[to_utf8(name)] = to_utf8(value);
+    return boost::json::serialize(boost::json::object{{"sequence", event.sequence},
+                                                      {"time_us", us},
+                                                      {"event", event.name()},
+                                                      {"severity", to_string(event.level)},
+                                                      {"subject", to_string(event.subject)},
+                                                      {"object", to_utf8(event.object)},
+                                                      {"message", to_utf8(event.message)},
+                                                      {"from", to_utf8(event.from)},
+                                                      {"to", to_utf8(event.to)},
+                                                      {"reason", to_utf8(event.reason)},
+                                                      {"details", details}});
 }
 
 Event daemon_event(const EventId& id, Level level, std::string message, Details details) {

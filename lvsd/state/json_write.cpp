@@ -140,8 +140,4 @@ std::string to_json(const std::vector<Certificate>& certificates) {
 std::string to_json(const std::vector<Member>& members) {
     return written(members);
 }
-std::string json_text(std::string_view text) {
-    return written(std::string(text));
-}
-
 }  // namespace lvs::state

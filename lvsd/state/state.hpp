@@ -693,8 +693,6 @@ template <model::Worded E>
 [[nodiscard]] std::string to_json(const Check& check);
 [[nodiscard]] std::string to_json(const std::vector<Certificate>& certificates);
 [[nodiscard]] std::string to_json(const std::vector<Member>& members);
-// A text as a JSON string, with its quotes.
-[[nodiscard]] std::string json_text(std::string_view text);
 
 // For lvsctl. Unknown members are skipped and missing ones keep their defaults, so lvsctl also works with a newer or
 // older lvsd. A member of the wrong type is an error.

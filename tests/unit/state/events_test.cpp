@@ -104,7 +104,7 @@ TEST(Json, HasEverythingOnOneLine) {
     EXPECT_EQ(to_json(complete()),
               "{\"sequence\":7,\"time_us\":1700000000123456,\"event\":\"vrrp-state\",\"severity\":\"warning\","
               "\"subject\":\"router\",\"object\":\"web\",\"message\":\"web is master\",\"from\":\"backup\","
-              "\"to\":\"master\",\"reason\":\"no \\\"advert\\\"\\u000a\xEF\xBF\xBD\","
+              "\"to\":\"master\",\"reason\":\"no \\\"advert\\\"\\n\xEF\xBF\xBD\","
               "\"details\":{\"family\":\"ipv4\",\"priority\":\"150\"}}");
     EXPECT_TRUE(to_json(event("")).ends_with("\"reason\":\"\",\"details\":{}}"));
 }
