@@ -137,6 +137,11 @@ void Machine::on(Time now, const Failover&, Effects& out) {
 
 // ---- sync groups and reloads ------------------------------------------------------------------------------
 
+void Machine::inherit(Overrides former) {
+    held_ = former.held;
+    preempt_suspended_ = former.preempt_suspended;
+}
+
 void Machine::on(Time now, const Promote&, Effects& out) {
     if (state_ == State::backup && !held_) become_master(now, ready_ ? down_reason_ : Reason::group, out);
 }

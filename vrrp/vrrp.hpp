@@ -434,6 +434,12 @@ struct Role {
     std::uint64_t became_master = 0;
 };
 
+// The operator's commands that outlive a Machine which a reload replaces.
+struct Overrides {
+    bool held = false;
+    bool preempt_suspended = false;
+};
+
 class Machine {
 public:
     explicit Machine(const Config& config);
@@ -469,8 +475,8 @@ public:
     [[nodiscard]] bool held() const { return held_; }
     // Since Failover, until it is master again.
     [[nodiscard]] bool preempt_suspended() const { return preempt_suspended_; }
-    // Before Start: the machine that this one replaces was yielding.
-    void inherit_failover() { preempt_suspended_ = true; }
+    [[nodiscard]] Overrides overrides() const { return {held_, preempt_suspended_}; }
+    void inherit(Overrides former);  // before Start
     [[nodiscard]] const Counters& counters() const { return counters_; }
     void count(Discard discard) { ++counters_.discarded[static_cast<std::size_t>(discard)]; }
 

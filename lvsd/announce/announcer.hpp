@@ -27,6 +27,7 @@ inline constexpr std::string_view kNothingAnnounced = "nothing";
 struct Exports {
     std::uint32_t table = 0;  // the routing table; 0: none
     std::map<IpAddress, Preference> levels{};
+    peers::Membership membership = peers::Membership::none;  // for the other directors
     friend bool operator==(const Exports&, const Exports&) = default;
 };
 
@@ -35,7 +36,7 @@ public:
     // A director that cannot balance traffic announces at most Preference::low_preference.
     void update(Time now, const engine::Engine& engine, bool is_able, std::vector<events::Event>& out);
     [[nodiscard]] std::optional<Time> deadline() const;
-    [[nodiscard]] Exports exports() const { return {table_.value_or(0), announcements_.levels()}; }
+    [[nodiscard]] Exports exports() const { return {table_.value_or(0), announcements_.levels(), membership()}; }
 
     // See GracefulWithdrawal. The next update() changes the routes.
     void leave(Time now, Duration timeout);

@@ -7,6 +7,7 @@ lvs_library(lvs_director director.cpp full_nat.cpp handoff.cpp handoff_writer.cp
     commands/commands.cpp commands/replies.cpp commands/server_commands.cpp
     config/former_addresses.cpp config/host_monitor.cpp config/host_names.cpp config/running_config.cpp
     health/health_monitor.cpp health/named_checks.cpp health/poller.cpp health/self_check.cpp
+    loop/loop.cpp
     proxy/outliers.cpp proxy/proxied_services.cpp proxy/proxy_writer.cpp
     reload/planner.cpp reload/reloader.cpp reload/rollouts.cpp
     table/closing.cpp table/table_writer.cpp
@@ -16,7 +17,8 @@ lvs_library(lvs_director director.cpp full_nat.cpp handoff.cpp handoff_writer.cp
 target_link_libraries(lvs_director PUBLIC lvs_acme lvs_config lvs_engine lvs_state lvs_metrics lvs_peers lvs_checkers lvs_proxy
     lvs_cluster lvs_vrrp lvs_runner lvs_resolver lvs_announce lvs_preflight lvs_warden lvs_firewall PRIVATE lvs_protobuf Boost::json)
 lvs_library(lvs_director_io io/change_backlog.cpp io/checker_status.cpp io/config_loader.cpp io/main_loop.cpp
-    io/reconcile.cpp io/run.cpp io/status_publisher.cpp io/watchdog.cpp io/drivers/conflict_detector.cpp
+    io/address_io.cpp io/file_io.cpp io/handoff_io.cpp io/ipvs_io.cpp io/link_io.cpp io/operator_io.cpp io/proxy_io.cpp
+    io/run.cpp io/status_publisher.cpp io/watchdog.cpp io/drivers/conflict_detector.cpp
     tls/io/acme_client.cpp io/drivers/certificates.cpp io/drivers/checks.cpp io/drivers/checks_via_service.cpp
     io/drivers/config_file_watch.cpp io/drivers/conn_sync.cpp io/drivers/exports.cpp io/drivers/host.cpp
     io/drivers/kernel.cpp io/drivers/notifier.cpp io/drivers/peer_channel.cpp io/drivers/routers.cpp

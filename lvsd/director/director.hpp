@@ -22,7 +22,7 @@
 // Files: director.cpp, output.cpp, lifecycle.cpp (the phases), handoff.cpp and handoff_writer.cpp (the durable state),
 // full_nat.cpp, items.cpp (the encoding of replicated items).
 //
-// io/main_loop.hpp runs this machine in lvsd, and tests/sim/cluster runs it in virtual time.
+// loop/ steps this machine and calls the drivers: in lvsd (io/main_loop.hpp), and in virtual time (tests/sim/cluster).
 #pragma once
 
 #include <optional>

@@ -177,11 +177,10 @@ void Instance::steer(Time now, const Input& input) {
     perform(now);
 }
 
-void Instance::prepare(Time now, const Verdict& verdict, bool held, bool preempt_suspended) {
+void Instance::prepare(Time now, const Verdict& verdict, Overrides inherited) {
     verdict_ = verdict;
+    core_.machine.inherit(inherited);
     steer(now, Adjust{verdict.adjust});
-    if (held) steer(now, Hold{});
-    if (preempt_suspended) core_.machine.inherit_failover();
 }
 
 void Instance::promote(Time now) {

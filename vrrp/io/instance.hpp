@@ -39,10 +39,9 @@ public:
     void stop(Time now, Reason reason);
     void retire(Time now);  // stops for good
     void track(Time now, const Verdict& verdict, const Link* link);
-    void steer(Time now, const Input& input);                                           // Hold, Release, Failover
-    void prepare(Time now, const Verdict& verdict, bool held, bool preempt_suspended);  // before the first update()
-    [[nodiscard]] bool held() const { return core_.machine.held(); }
-    [[nodiscard]] bool preempt_suspended() const { return core_.machine.preempt_suspended(); }
+    void steer(Time now, const Input& input);                             // Hold, Release, Failover
+    void prepare(Time now, const Verdict& verdict, Overrides inherited);  // before the first update()
+    [[nodiscard]] Overrides overrides() const { return core_.machine.overrides(); }
     [[nodiscard]] bool running() const { return core_.machine.running(); }
     [[nodiscard]] State state() const { return core_.machine.state(); }
     // Takes over a new configuration; false: this change needs a new instance.

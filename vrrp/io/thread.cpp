@@ -494,16 +494,15 @@ void VrrpThread::apply_one(std::uint32_t id, Family family, const Router& router
         instance->update(now, links_.find(router.interface));  // it may name other interfaces now
         return after(*instance);
     }
-    const bool held = instance ? instance->held() : starts_held;
-    const bool preempt_suspended = instance && instance->preempt_suspended();
+    auto overrides = instance ? instance->overrides() : Overrides{.held = starts_held};
     if (instance) retire(*instance);
     instance = std::make_unique<Instance>(*this, id, family, router);
     add_timer(*instance);
     resolve(*instance);
     find_former(*instance);
     const auto first = add_penalty(*instance, verdict(*instance), instance->addresses().unavailable());
-    instance->prepare(now, first, options_.is_interim && instance->former ? instance->former->held : held,
-                      preempt_suspended);
+    if (options_.is_interim && instance->former) overrides.held = instance->former->held;
+    instance->prepare(now, first, overrides);
     instance->update(now, links_.find(router.interface));
     after(*instance);
 }

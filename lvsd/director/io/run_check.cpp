@@ -47,7 +47,7 @@ int run_check(const Options& options, model::Config config, const CheckToRun& wh
         if (const auto found = records_in(resolved->answer, resolved->key); !found.empty())
             addresses[resolved->key] = found;
     };
-    Checks checks(loop, options, table, stats, {[](const events::Event&) {}, handle, [] {}});
+    Checks checks(loop, options, table, stats, {[](const events::Event&) {}, handle, [] {}, [] {}});
     const auto run_until = [&loop](const auto& is_done, Duration patience) {
         const auto end = std::chrono::steady_clock::now() + patience + kLookupTimeout;
         while (!is_done() && loop.run_one_until(end) != 0) {
@@ -56,7 +56,7 @@ int run_check(const Options& options, model::Config config, const CheckToRun& wh
     };
     for (const auto& [key, resolve] : host_names_in(config)) {
         ++lookups;
-        checks.resolve({key});
+        checks.carry_out(LookUp{key});
     }
     run_until([&lookups] { return lookups == 0; }, kLookupTimeout);
 
@@ -71,7 +71,7 @@ int run_check(const Options& options, model::Config config, const CheckToRun& wh
         fmt::print(stderr, "lvsd: {} has no check {} of {}; expected SERVICE/ADDRESS:PORT as in lvsctl servers\n",
                    options.config_path, which.nth, which.server);
     }
-    checks.stop();
+    checks.stop_checks();
     return !wanted ? 2 : result && result->first ? 0 : 1;
 }
 

@@ -10,6 +10,9 @@
 #include "lvsd/base/hash.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/config/config.hpp"
+#include "lvsd/director/desired.hpp"
+#include "lvsd/director/health/self_check.hpp"
+#include "lvsd/director/status/snapshot.hpp"
 #include "lvsd/model/keys.hpp"
 #include "lvsd/preflight/preflight.hpp"
 #include "lvsd/state/alerts.hpp"
@@ -48,12 +51,10 @@ std::string not_ready_reason_of(const state::Router& router) {
     return {};
 }
 
-std::string not_ready_reason_of(const state::Snapshot& snapshot) {
-    for (const auto& router : snapshot.routers)
+std::string not_ready_reason_of(const OwnState& own) {
+    for (const auto& router : own.routers)
         if (auto not_ready_reason = not_ready_reason_of(router); !not_ready_reason.empty()) return not_ready_reason;
-    const auto& ipvs = snapshot.daemon.ipvs;
-    if (snapshot.services.empty() || ipvs.available) return snapshot.daemon.self_check_error;
-    return ipvs.last_error.empty() ? "IPVS is not available" : "IPVS: " + ipvs.last_error;
+    return own.fault.value_or("");
 }
 
 // "12 minutes"
@@ -184,47 +185,6 @@ std::uint32_t tables_of(const state::Snapshot& snapshot) {
     return sum == 0 ? 0 : std::max(static_cast<std::uint32_t>(sum), 1U);
 }
 
-peers::Announcing announcing_of(const state::Snapshot& snapshot) {
-    using enum peers::Membership;
-    for (const auto membership : {starting, joined, leaving, left})
-        if (to_string(membership) == snapshot.cluster.membership)
-            return {membership, snapshot.cluster.announces, membership == starting ? 0 : tables_of(snapshot)};
-    return {};
-}
-
-}  // namespace
-
-void fill_report(peers::Report& report, const state::Snapshot& snapshot) {
-    report.routers = report.masters = 0;
-    report.roles.clear();
-    report.servers_up = static_cast<std::uint32_t>(snapshot.daemon.totals.servers_up);
-    report.servers_total = static_cast<std::uint32_t>(snapshot.daemon.totals.servers);
-    for (const auto& router : snapshot.routers)
-        for (const auto& instance : router.instances) {
-            const auto role = role_of(instance);
-            report.roles.push_back({id_of(router, instance), role});
-            ++report.routers;
-            report.masters += role == peers::RouterRole::master ? 1 : 0;
-        }
-    report.not_ready_reason = not_ready_reason_of(snapshot);
-    report.announcing = announcing_of(snapshot);
-    report.connections = snapshot.daemon.totals.ipvs_connections();
-    const auto& alerts = snapshot.daemon.alerts;
-    const auto local = std::ranges::find_if(alerts, state::is_local);
-    report.alert = local == alerts.end() ? "" : local->summary;
-}
-
-std::vector<IpAddress> advert_senders(const state::Snapshot& snapshot) {
-    std::vector<IpAddress> out;
-    for (const auto& router : snapshot.routers)
-        for (const auto& instance : router.instances)
-            for (const auto& peer : instance.peers)
-                if (out.size() < peers::kMaxTargets && std::ranges::find(out, peer.address) == out.end())
-                    out.push_back(peer.address);
-    std::erase_if(out, [](const IpAddress& address) { return address.is_link_local(); });  // needs an interface
-    return out;
-}
-
 std::vector<peers::OwnRouter> own_routers_of(const model::Config& config, const vrrp::Snapshot& vrrp) {
     std::map<std::pair<std::string_view, Family>, IpAddress> lowest;  // as in id_of()
     for (const auto& router : config.routers)
@@ -238,6 +198,62 @@ std::vector<peers::OwnRouter> own_routers_of(const model::Config& config, const 
         if (router.source && router.multicast)
             out.push_back({peers::router_id(router.vrid.value(), lowest[{router.name, router.family}]), router.name,
                            router.interface, *router.source, *router.multicast, router.master});
+    return out;
+}
+
+}  // namespace
+
+OwnState own_state_of(const Desired& desired, const vrrp::Snapshot& vrrp, bool has_ipvs,
+                      const std::string& ipvs_error) {
+    const auto& config = *desired.config;
+    OwnState out{.routers = router_states(config, vrrp), .senders = own_routers_of(config, vrrp)};
+    const auto self_check = desired.trackers.value.find(kBalancing);
+    if (desired.kernel.value.is_used && !config.services.empty() && !has_ipvs)
+        out.fault = ipvs_error.empty() ? "IPVS is not available" : "IPVS: " + ipvs_error;
+    else if (self_check != desired.trackers.value.end() && !self_check->second.good)
+        out.fault = self_check->second.why;
+    else
+        out.fault = interface_fault(vrrp);
+    if (!config.announcing.table) return out;
+    const auto& exports = desired.exports.value;
+    out.membership = exports.table == 0 ? peers::Membership::starting : exports.membership;
+    out.announces = announce::summary_of(exports.levels);
+    return out;
+}
+
+void fill_report(peers::Report& report, const OwnState& own) {
+    report.routers = report.masters = 0;
+    report.roles.clear();
+    for (const auto& router : own.routers)
+        for (const auto& instance : router.instances) {
+            const auto role = role_of(instance);
+            report.roles.push_back({id_of(router, instance), role});
+            ++report.routers;
+            report.masters += role == peers::RouterRole::master ? 1 : 0;
+        }
+    report.not_ready_reason = not_ready_reason_of(own);
+    report.announcing.membership = own.membership;
+    report.announcing.addresses = own.announces;
+}
+
+void fill_report(peers::Report& report, const state::Snapshot& snapshot) {
+    report.servers_up = static_cast<std::uint32_t>(snapshot.daemon.totals.servers_up);
+    report.servers_total = static_cast<std::uint32_t>(snapshot.daemon.totals.servers);
+    report.announcing.tables = tables_of(snapshot);
+    report.connections = snapshot.daemon.totals.ipvs_connections();
+    const auto& alerts = snapshot.daemon.alerts;
+    const auto local = std::ranges::find_if(alerts, state::is_local);
+    report.alert = local == alerts.end() ? "" : local->summary;
+}
+
+std::vector<IpAddress> advert_senders(const OwnState& own) {
+    std::vector<IpAddress> out;
+    for (const auto& router : own.routers)
+        for (const auto& instance : router.instances)
+            for (const auto& peer : instance.peers)
+                if (out.size() < peers::kMaxTargets && std::ranges::find(out, peer.address) == out.end())
+                    out.push_back(peer.address);
+    std::erase_if(out, [](const IpAddress& address) { return address.is_link_local(); });  // needs an interface
     return out;
 }
 

@@ -18,10 +18,25 @@
 
 namespace lvs::director {
 
-// Copies from the snapshot: roles, servers, and why this director could not take over.
+struct Desired;
+
+// The facts of this director on which the directors act: they decide the bulk sync, a switchover, a leave and the unicast
+// adverts. They do not come from the status, and their size does not depend on the services.
+struct OwnState {
+    std::vector<state::Router> routers{};
+    std::vector<peers::OwnRouter> senders{};  // the routers that send adverts by multicast
+    std::optional<std::string> fault{};       // why it cannot balance traffic
+    peers::Membership membership = peers::Membership::none;
+    std::string announces{};
+};
+// `vrrp` is empty until the routers run. `has_ipvs`: the kernel has the table; otherwise `ipvs_error` may say why not.
+[[nodiscard]] OwnState own_state_of(const Desired& desired, const vrrp::Snapshot& vrrp, bool has_ipvs,
+                                    const std::string& ipvs_error);
+// Sets the roles, the membership, and why this director could not take over.
+void fill_report(peers::Report& report, const OwnState& own);
+// Sets the fields that the other directors only show: servers, connections, Maglev tables and the first alert.
 void fill_report(peers::Report& report, const state::Snapshot& snapshot);
-[[nodiscard]] std::vector<IpAddress> advert_senders(const state::Snapshot& snapshot);
-[[nodiscard]] std::vector<peers::OwnRouter> own_routers_of(const model::Config& config, const vrrp::Snapshot& vrrp);
+[[nodiscard]] std::vector<IpAddress> advert_senders(const OwnState& own);
 // "adverts of web go by unicast, because multicast does not arrive on eth0"; empty: none do.
 [[nodiscard]] std::string unicast_note(const vrrp::Snapshot& vrrp);
 // The interfaces of the routers, of their addresses and of [sync].

@@ -401,6 +401,17 @@ private:
 
 }  // namespace
 
+std::vector<state::Router> router_states(const model::Config& config, const vrrp::Snapshot& vrrp) {
+    return routers(config, vrrp, {}, {});
+}
+
+std::optional<std::string> interface_fault(const vrrp::Snapshot& vrrp) {
+    for (const auto& router : vrrp.routers)
+        if (const auto fault = device_fault(router); !fault.empty())
+            return fmt::format("virtual router {}: {}", router.name, fault);
+    return std::nullopt;
+}
+
 std::int64_t steady_offset(std::int64_t before_ns, std::int64_t measured_ns) {
     constexpr std::int64_t kSet = 100'000'000;  // a smaller difference is clock drift
     return std::abs(measured_ns - before_ns) < kSet ? before_ns : measured_ns;
@@ -422,11 +433,10 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
     const auto& vrrp = readings.vrrp ? *readings.vrrp : none;
     if (readings.vrrp) out.daemon.vrrp = vrrp_status(vrrp);
     out.routers = routers(engine.config(), vrrp, readings.faults, {readings.wall_offset_ns});
-    for (const auto& router : vrrp.routers)
-        if (out.daemon.self_check_fault == state::SelfCheckFault::none && !device_fault(router).empty()) {
-            out.daemon.self_check_fault = state::SelfCheckFault::interface;
-            out.daemon.self_check_error = fmt::format("virtual router {}: {}", router.name, device_fault(router));
-        }
+    if (const auto fault = interface_fault(vrrp); fault && out.daemon.self_check_fault == state::SelfCheckFault::none) {
+        out.daemon.self_check_fault = state::SelfCheckFault::interface;
+        out.daemon.self_check_error = *fault;
+    }
     const Outliers no_outliers;
     const ServiceBuilder build(engine, readings);
     out.services.reserve(engine.config().services.size());

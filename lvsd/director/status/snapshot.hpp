@@ -49,6 +49,11 @@ struct Readings {
 // and would change every timestamp in every snapshot.
 [[nodiscard]] std::int64_t steady_offset(std::int64_t before_ns, std::int64_t measured_ns);
 
+// The routers alone, with monotonic times and without the reasons of their trackers.
+[[nodiscard]] std::vector<state::Router> router_states(const model::Config& config, const vrrp::Snapshot& vrrp);
+// Why the first such router cannot use one of its interfaces. Absent: all routers can.
+[[nodiscard]] std::optional<std::string> interface_fault(const vrrp::Snapshot& vrrp);
+
 // `announced`: by service, the state of its announcement.
 [[nodiscard]] state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& engine,
                                              const LateBinding& late = {},

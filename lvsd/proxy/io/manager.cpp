@@ -11,7 +11,6 @@
 #include <cerrno>
 #include <set>
 
-#include "lvsd/model/identity.hpp"
 #include "lvsd/model/tcp_proxy.hpp"
 #include "lvsd/runtime/clock.hpp"
 #include "lvsd/runtime/fd_link.hpp"
@@ -145,7 +144,7 @@ void ProxyManager::stop() {
     for (auto& worker : workers_)
         worker->stop();
     workers_.clear();
-    services_.clear();
+    sent_ = {};
     listeners_.clear();
 }
 
@@ -167,45 +166,26 @@ Result<Fd> ProxyManager::listen_beside_own(const Endpoint& address) const {
     return out;
 }
 
-// Opens the missing listening sockets, and appends each address that has one to `out`.
-void ProxyManager::listen(const Service& service, std::vector<Endpoint>& out) {
+// Opens the missing listening sockets, and adds each address that has one to `out`.
+void ProxyManager::listen(const Service& service, std::set<Endpoint>& out) {
+    bool has_listener = false;
     for (const auto& address : service.addresses) {
         if (!listeners_.contains(address)) {
             auto listener = listen_beside_own(address);
             if (!listener) {
                 const bool lacks_family = listener.error().code == std::errc::address_family_not_supported;
-                if (lacks_family && address.address.is_unspecified() && !out.empty()) continue;  // "*" without IPv6
-                const auto reason = to_string(listener.error());
-                if (std::exchange(refused_[address], reason) != reason)
-                    callbacks_.on_refused(service.name, listener.error());
+                if (lacks_family && address.address.is_unspecified() && has_listener) continue;  // "*" without IPv6
+                const bool is_new = refused_[address].code != listener.error().code;
+                refused_[address] = listener.error();
+                if (is_new) callbacks_.on_refused(service.name, listener.error());
                 continue;
             }
             refused_.erase(address);
             listeners_.emplace(address, *std::move(listener));
         }
-        out.push_back(address);
+        has_listener = true;
+        out.insert(address);
     }
-}
-
-// A service is known by its addresses. With another name it keeps its id, and so its connections and counters.
-void ProxyManager::follow_renames(const std::vector<Service>& services) {
-    const auto is_known = [this](const Service& service) {
-        const auto found = services_.find(service.name);
-        return found != services_.end() && found->second.addresses == service.addresses;
-    };
-    if (std::ranges::all_of(services, is_known)) return;
-    std::vector<model::Identity<Endpoint>> before, after;
-    for (const auto& [name, known] : services_)
-        before.push_back({name, known.addresses});
-    for (const auto& service : services)
-        after.push_back({service.name, service.addresses});
-    const auto predecessors = model::predecessors(before, after);
-    auto former = std::exchange(services_, {});
-    for (std::size_t i = 0; i < after.size(); ++i)
-        if (predecessors[i])
-            services_[after[i].name] = std::move(former.extract(before[*predecessors[i]].name).mapped());
-    for (auto& [name, known] : former)
-        services_["/" + name] = std::move(known);  // no service has this name, so configure() drops it
 }
 
 std::vector<pid_t> ProxyManager::pids() const {
@@ -215,64 +195,28 @@ std::vector<pid_t> ProxyManager::pids() const {
     return out;
 }
 
-wire::Bytes ProxyManager::Known::command(bool with_tls) const {
-    auto out = *put;
-    if (with_tls) out.tls = tls;
-    return wire::encode(std::move(out));
-}
-
-// Sends a Put if anything has changed.
-void ProxyManager::update(Known& known, Service service, std::vector<Endpoint> addresses) const {
-    wire::Put put{.service = known.id,
-                  .name = std::move(service.name),
-                  .mode = service.mode,
-                  .settings = std::move(service.settings),
-                  .routes = std::move(service.routes),
-                  .pools = std::move(service.pools),
-                  .late = service.binds_late ? addresses : std::vector<Endpoint>{},
-                  .challenges = std::move(service.challenges)};
-    const bool moves = addresses != known.addresses, has_new_tls = service.tls != known.tls;
-    const bool is_same = !moves && put == known.put;
-    if (is_same && !has_new_tls) return;
-    known.addresses = std::move(addresses);
-    known.put = std::move(put);
-    known.tls = std::move(service.tls);
-    const auto command = is_same ? wire::encode(wire::Renew{known.id, known.tls}) : known.command(has_new_tls);
-    for (const auto& worker : workers_)
-        send(*worker, command, moves ? known.addresses : std::vector<Endpoint>{});
-}
-
 bool ProxyManager::configure(std::vector<Service> services) {
     const auto before = listeners_.size();
     if (workers_.empty() && !services.empty()) start();
     lacks_slots_ = slots_ && !slots_->update(monotonic_now(), services);
     std::erase_if(services, [](const Service& service) { return service.is_leaving; });
-    follow_renames(services);
     note_needs(services);
-    std::set<std::string> names;
     std::set<Endpoint> in_use, wanted;
+    std::map<std::string, std::set<std::uint64_t>> parts;
     for (auto& service : services) {
-        if (service.is_encrypted && service.tls.certificates.empty()) continue;
+        if (!needs_listeners(service)) continue;
         wanted.insert(service.addresses.begin(), service.addresses.end());
-        std::vector<Endpoint> addresses;
-        listen(service, addresses);
-        if (addresses.empty()) continue;
-        names.insert(service.name);
-        auto& known = services_[service.name];
-        if (known.id == 0) known.id = next_id_++;
-        known.mode = service.mode;
-        stats_[known.id].retain(monotonic_now(), service.parts);
-        in_use.insert(addresses.begin(), addresses.end());
-        if (!service.is_starting || known.put) update(known, std::move(service), std::move(addresses));
+        listen(service, in_use);
+        parts[service.name] = std::move(service.parts);
     }
-    std::erase_if(services_, [&](const auto& entry) {
-        if (names.contains(entry.first)) return false;
-        for (const auto& worker : workers_)
-            send_command(*worker, wire::encode(wire::Drop{entry.second.id}));
-        dropped_.add_active(stats_[entry.second.id]);
-        stats_.erase(entry.second.id);
-        return true;
-    });
+    send(sent_.configure(std::move(services), in_use), workers_);
+    auto removed = std::exchange(stats_, {});
+    for (const auto& [name, known] : sent_.by_name()) {
+        stats_.insert(removed.extract(known.id));
+        stats_[known.id].retain(monotonic_now(), parts.at(name));
+    }
+    for (const auto& [id, stats] : removed)
+        dropped_.add_active(stats);
     dropped_.retain(monotonic_now(), {});
     std::erase_if(refused_, [&](const auto& entry) { return !wanted.contains(entry.first); });
     const auto closed = std::erase_if(listeners_, [&](const auto& entry) { return !in_use.contains(entry.first); });
@@ -284,21 +228,7 @@ void ProxyManager::update_pools(const std::vector<Service>& services, const Pool
     for (const auto& [position, pools] : changes) {
         const auto& service = services.at(position);
         lacks_slots_ |= !slots_->update_deadlines(monotonic_now(), service);
-        const auto known = services_.find(service.name);
-        if (service.is_leaving || known == services_.end() || !known->second.put) continue;
-        wire::SetServers command{known->second.id};
-        for (const auto index : pools) {
-            auto pool = service.pools.at(index);
-            slots_->assign(service, pool);
-            auto& sent = known->second.put->pools.at(index);
-            auto changed = changes_between(sent.servers, pool.servers);
-            if (!changed.empty()) command.pools.emplace(static_cast<std::uint32_t>(index), std::move(changed));
-            sent = std::move(pool);
-        }
-        if (command.pools.empty()) continue;
-        const auto bytes = wire::encode(std::move(command));
-        for (const auto& worker : workers_)
-            send(*worker, bytes, {});
+        send(sent_.update_pools(service, pools, *slots_), workers_);
     }
 }
 
@@ -308,19 +238,30 @@ void ProxyManager::set_ticket_secrets(std::vector<std::string> secrets) {
         send_command(*worker, wire::encode(tickets_));
 }
 
+std::optional<Error> ProxyManager::refusal() const {
+    if (refused_.empty()) return std::nullopt;
+    return refused_.begin()->second;
+}
+
 std::string ProxyManager::error() const {
     for (const auto& [address, error] : refused_)
-        if (!optional_.contains(address)) return "lvsd-proxy cannot " + error;
-    const bool is_failing = !services_.empty() && std::ranges::all_of(workers_, &Supervisor::is_failing);
+        if (!optional_.contains(address)) return "lvsd-proxy cannot " + to_string(error);
+    const bool is_failing = !sent_.by_name().empty() && std::ranges::all_of(workers_, &Supervisor::is_failing);
     return is_failing ? "lvsd-proxy cannot start, or ends again and again" : "";
 }
 
-void ProxyManager::send(Supervisor& worker, const wire::Bytes& put, std::span<const Endpoint> sockets) const {
-    if (!worker.is_ready()) return;  // send_all() runs when the worker becomes ready
-    std::vector<Fd> copies;
-    for (const auto& address : sockets)
-        copies.push_back(copy_of(listeners_.at(address)));
-    send_command(worker, put, std::move(copies));
+void ProxyManager::send(const SentServices::Messages& messages,
+                        std::span<const std::unique_ptr<Supervisor>> workers) const {
+    for (const auto& [command, sockets] : messages) {
+        const auto bytes = wire::encode(command);
+        for (const auto& worker : workers) {
+            if (!worker->is_ready()) continue;  // send_all() runs when it becomes ready
+            std::vector<Fd> copies;
+            for (const auto& address : sockets)
+                copies.push_back(copy_of(listeners_.at(address)));
+            send_command(*worker, bytes, std::move(copies));
+        }
+    }
 }
 
 void ProxyManager::send_all(unsigned number) {
@@ -331,8 +272,7 @@ void ProxyManager::send_all(unsigned number) {
     send_command(worker, wire::encode(wire::Share{row}), std::move(memory));
     send_logs(worker);
     if (!tickets_.secrets.empty()) send_command(worker, wire::encode(tickets_));
-    for (const auto& [name, known] : services_)
-        if (known.put) send(worker, known.command(true), known.addresses);
+    send(sent_.for_new_worker(), std::span(workers_).subspan(number, 1));
     send_bind_socket(worker);
 }
 
@@ -403,7 +343,7 @@ void ProxyManager::on_lost(unsigned worker) {
 StatsTable::Total ProxyManager::total(const std::string& service, std::uint64_t part) const {
     const auto now = monotonic_now();
     StatsTable::Total out{};
-    if (const auto found = services_.find(service); found != services_.end()) {
+    if (const auto found = sent_.by_name().find(service); found != sent_.by_name().end()) {
         out = stats_.at(found->second.id).total(now, part);
         if (part != kWholeService) out.active += dropped_.total(now, part).active;
         if (found->second.mode != Mode::tcp || part == pool_key("")) return out;
@@ -434,7 +374,7 @@ void ProxyManager::note_needs(const std::vector<Service>& services) {
 std::string ProxyManager::resource_error() const {
     for (const auto* error : {&socket_error_, &folder_error_, &log_error_})
         if (!error->empty()) return "cannot " + *error;
-    for (const auto& [name, known] : services_)
+    for (const auto& [name, known] : sent_.by_name())
         if (known.id == full_service_ && monotonic_now() - last_full_ < kFullAlert)
             return "cannot take more clients of " + name +
                    ", which has its share of the open files; raise LimitNOFILE or `workers`";

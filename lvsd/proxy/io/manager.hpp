@@ -29,7 +29,7 @@
 
 #include "lvsd/proxy/io/files.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
-#include "lvsd/proxy/service.hpp"
+#include "lvsd/proxy/service_updates.hpp"
 #include "lvsd/proxy/slot_table.hpp"
 #include "lvsd/proxy/wire.hpp"
 #include "lvsd/runtime/blocking_worker.hpp"
@@ -69,8 +69,8 @@ public:
     void set_ticket_secrets(std::vector<std::string> secrets);
     // Gives each worker a new socket for late binding. Call it when the kernel module has been loaded.
     void join_late_binding() const;
-    // The error of an address that cannot be listened on, or empty. configure() tries again.
-    [[nodiscard]] std::string refusal() const { return refused_.empty() ? "" : refused_.begin()->second; }
+    // The error of an address that cannot be listened on. configure() tries again.
+    [[nodiscard]] std::optional<Error> refusal() const;
     // Why clients get no answer: an address cannot be listened on, or all workers keep failing. Empty: neither.
     [[nodiscard]] std::string error() const;
     // Opens the access logs anew, because one may have been rotated. Call it every second.
@@ -94,22 +94,12 @@ public:
     void stop();
 
 private:
-    struct Known {
-        std::uint32_t id = 0;
-        Mode mode = Mode::http;
-        std::vector<Endpoint> addresses;  // the addresses that have a listening socket
-        std::optional<wire::Put> put;     // the last one that was sent to the workers, but without `tls`
-        wire::Tls tls;
-        [[nodiscard]] wire::Bytes command(bool with_tls) const;
-    };
     void open_memory();
     void retain_rows();
     [[nodiscard]] Result<Fd> listen_beside_own(const Endpoint& address) const;
     void start();
-    void follow_renames(const std::vector<Service>& services);
-    void listen(const Service& service, std::vector<Endpoint>& out);
-    void update(Known& known, Service service, std::vector<Endpoint> addresses) const;
-    void send(Supervisor& worker, const wire::Bytes& put, std::span<const Endpoint> sockets) const;
+    void listen(const Service& service, std::set<Endpoint>& out);
+    void send(const SentServices::Messages& messages, std::span<const std::unique_ptr<Supervisor>> workers) const;
     void send_all(unsigned number);
     void send_bind_socket(Supervisor& worker) const;
     void send_logs(Supervisor& worker) const;
@@ -124,12 +114,11 @@ private:
     Callbacks callbacks_;
     unsigned worker_count_ = 1;
     std::vector<std::unique_ptr<Supervisor>> workers_;
-    std::map<std::string, Known> services_;
+    SentServices sent_;
     std::map<Endpoint, Fd> listeners_;
-    std::map<Endpoint, std::string> refused_;  // addresses that lvsd cannot listen on, each with its error
-    std::set<Endpoint> optional_;              // the addresses of optional services
+    std::map<Endpoint, Error> refused_;  // addresses that lvsd cannot listen on, each with its error
+    std::set<Endpoint> optional_;        // the addresses of optional services
     wire::TicketSecrets tickets_;
-    std::uint32_t next_id_ = 1;
     std::map<std::uint32_t, StatsTable> stats_;  // by id
     StatsTable dropped_;                         // the requests of all removed services
     Fd memory_file_;

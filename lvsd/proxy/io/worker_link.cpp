@@ -5,6 +5,7 @@
 #include <sys/random.h>
 
 #include "lvsd/proxy/io/worker_sources.hpp"
+#include "lvsd/proxy/service_updates.hpp"
 #include "lvsd/runtime/fd_link.hpp"
 
 namespace lvs::proxy {
@@ -53,13 +54,8 @@ void Worker::stop_listening(Service& service) {
 void Worker::handle(wire::Put& command) {
     auto& service = services_[command.service];
     if (!service) service = std::make_shared<Service>();
-    service->name = std::move(command.name);
     if (command.tls) service->take(*command.tls);
-    service->config =
-        std::make_shared<ServiceConfig>(command.mode, command.routes, std::move(command.pools),
-                                        std::move(command.settings), service->name, service->config.get());
-    service->config->challenges = std::move(command.challenges);
-    service->config->binds_late = !command.late.empty();
+    update_service(*service, command);
     std::erase_if(late_, [&service](const auto& entry) { return entry.second == service.get(); });
     for (const auto& address : command.late)
         late_[address] = service.get();
@@ -82,9 +78,7 @@ void Worker::handle(wire::Renew& command) {
 }
 
 void Worker::handle(wire::SetServers& command) {
-    const auto& pools = services_.at(command.service)->config->pools;
-    for (const auto& [pool, changes] : command.pools)
-        pools.at(pool)->change(changes);
+    update_service(*services_.at(command.service), command);
 }
 
 // report() removes the service after its last connection.

@@ -47,12 +47,20 @@ dbus::Command local_apply(bool force) {
     return dbus::Apply{.force = force, .rollout = {.scope = dbus::Scope::local}};
 }
 
-// Orders of actions that have had faults, and that chance alone makes too rarely. Each has its longest pause.
-static const std::vector<std::vector<std::pair<Kind, Duration>>> kMotifs{
+struct MotifStep {
+    Kind kind;
+    Duration longest_pause;
+    Edit edit = Edit::any;
+};
+// Orders of actions that have had faults, and that chance alone makes too rarely.
+static const std::vector<std::vector<MotifStep>> kMotifs{
     {{Kind::reload, 80ms}, {Kind::restart, 8s}},
     {{Kind::disk_fails, 5ms}, {Kind::reload, 300ms}, {Kind::restart_edited, 8s}},
     {{Kind::connect, 5ms}, {Kind::restart, 8s}, {Kind::server_command, 60s}},
-    {{Kind::server_command, 300ms}, {Kind::router_command, 8s}, {Kind::reload, 8s}, {Kind::planned_reload, 5ms}},
+    {{Kind::server_command, 300ms},
+     {Kind::reload, 8s, Edit::remove_overridden},
+     {Kind::planned_reload, 5ms, Edit::undo}},
+    {{Kind::router_command, 2s}, {Kind::router_command, 8s}, {Kind::reload, 8s, Edit::virtual_mac}},
     {{Kind::server_command, 300ms}, {Kind::dns_changes, 60s}},
     {{Kind::kernel_refuses, 5ms}, {Kind::reload, 50ms}, {Kind::server_command, 20ms}, {Kind::reload, 8s}}};
 
@@ -75,13 +83,13 @@ std::vector<Action> history_of(std::uint64_t seed) {
     }
     const auto& motif = pick(random, kMotifs);
     for (std::size_t start = 0, end = random.chance(50) ? out.size() : 0; start < end; start += 6)
-        for (auto at = start; const auto& [kind, longest] : motif)
-            out[at++] = {kind, random.next(), Duration(random.between(0, longest.count()))};
+        for (auto at = start; const auto& [kind, longest, wanted] : motif)
+            out[at++] = {kind, random.next(), Duration(random.between(0, longest.count())), wanted};
     return out;
 }
 
 void World::play(const std::vector<Action>& actions) {
-    write_files(delays_, false);
+    write_files(delays_, Edit::none);
     for (auto& host : hosts)
         start(host);
     wait(10s);
@@ -118,12 +126,37 @@ void World::run(const std::vector<Action>& actions) {
         check_stopped(host);
 }
 
-cluster::Blob World::edited_files(Random& random) {
-    const bool undoes = random.chance(15);
-    auto next = undoes ? former_ : config_;
-    if (undoes) say(nullptr, "edit: undo");
-    for (int count = undoes ? 0 : random.chance(75) ? 1 : 3; count > 0; --count)
-        say(nullptr, "edit: " + edit(next, random, focus_));
+// Each service keeps one server.
+void World::remove_overridden(model::Config& config) const {
+    for (auto& service : config.services) {
+        const auto has_override = [&](const model::RealServer& server) {
+            return std::ranges::any_of(hosts, [&](const Host& host) {
+                return host.daemon &&
+                       host.daemon->desired().handoff->overrides.contains({service.name, server.address});
+            });
+        };
+        const auto found = std::ranges::find_if(service.servers, has_override);
+        if (found != service.servers.end() && service.servers.size() > 1 && !service.has_routes())
+            service.servers.erase(found);
+    }
+}
+
+cluster::Blob World::edited_files(Random& random, Edit wanted) {
+    if (wanted == Edit::any && random.chance(15)) wanted = Edit::undo;
+    auto next = config_;
+    if (wanted == Edit::undo) {
+        say(nullptr, "edit: undo");
+        next = former_;
+    } else if (wanted == Edit::remove_overridden) {
+        say(nullptr, "edit: remove servers that have an override");
+        remove_overridden(next);
+    } else if (wanted == Edit::virtual_mac) {
+        say(nullptr, "edit: virtual MAC");
+        next.routers.front().virtual_mac = !next.routers.front().virtual_mac;
+    } else {
+        for (int count = random.chance(75) ? 1 : 3; count > 0; --count)
+            say(nullptr, "edit: " + edit(next, random, focus_));
+    }
     served_.clear();
     const auto out = add_files(parsed(next));
     const auto& loaded = files_.at(out->hash);
@@ -136,8 +169,8 @@ cluster::Blob World::edited_files(Random& random) {
     return out;
 }
 
-void World::write_files(Random& random, bool edits) {
-    const auto files = edits ? edited_files(random) : valid_;
+void World::write_files(Random& random, Edit wanted) {
+    const auto files = wanted == Edit::none ? valid_ : edited_files(random, wanted);
     for (auto& host : hosts) {
         host.files = files;
         host.before_edit.reset();
@@ -150,7 +183,7 @@ void World::act(const Action& action) {
     auto* daemon = host.daemon.get();
     const auto kind = action.kind;
     if (kind >= Kind::server_fails) return disturb(kind, host, random);
-    if (!uses_rollouts && (kind == Kind::reload || kind == Kind::restart_edited)) write_files(random, true);
+    if (!uses_rollouts && (kind == Kind::reload || kind == Kind::restart_edited)) write_files(random, action.edit);
     if (daemon == nullptr) return;
     say(nullptr, fmt::format("{} on d{}", kKindNames.at(static_cast<std::size_t>(kind)), host.number));
     if (kind >= Kind::restart && kind <= Kind::power_loss) {
@@ -158,7 +191,8 @@ void World::act(const Action& action) {
         const auto is_ready = [](const Host& each) { return each.daemon && each.daemon->is_idle(); };
         if (!std::ranges::all_of(hosts, is_ready)) served_.clear();  // perhaps no running lvsd knows the choice
     }
-    if (uses_rollouts && (kind == Kind::reload || kind == Kind::planned_reload)) return apply_everywhere(host, random);
+    if (uses_rollouts && (kind == Kind::reload || kind == Kind::planned_reload))
+        return apply_everywhere(host, random, action.edit);
     if (kind >= Kind::added_server) return command_cluster(kind, host, random);
     if (kind == Kind::reload)
         for (auto& each : hosts) {
@@ -167,7 +201,7 @@ void World::act(const Action& action) {
                               : each.daemon->command(random.chance(10) ? dbus::Command(dbus::Plan{})
                                                                        : local_apply(random.chance(70)));
         }
-    if (kind == Kind::planned_reload) planned_reload(host, random);
+    if (kind == Kind::planned_reload) planned_reload(host, random, action.edit);
     if (kind == Kind::restart || kind == Kind::restart_edited) daemon->handle(director::Signal::restart);
     if (kind == Kind::stop) daemon->handle(director::Signal::stop);
     if (kind == Kind::crash && daemon->desired().phase != director::Phase::exited) {
@@ -311,13 +345,13 @@ void World::lose_power(Host& host) {
 // ---- the operator -----------------------------------------------------------------------------------------
 
 // Once the cluster is at rest: plan, apply, and watch whether the plan was right.
-void World::planned_reload(Host& host, Random& random) {
+void World::planned_reload(Host& host, Random& random, Edit wanted) {
     wait(35s);
     const auto is_idle = [](const Host& each) {
         return each.daemon && each.daemon->is_idle() && !each.lacks_module && !each.refused;
     };
     if (!std::ranges::all_of(hosts, is_idle) || dns_fails || host.disk != Host::Disk::works) return;
-    write_files(random, true);
+    write_files(random, wanted);
     const auto promises = std::make_shared<bool>();
     const auto plan = std::make_shared<std::string>();
     const auto absent = absent_overrides(host);
@@ -415,7 +449,7 @@ void World::heal() {
     for (auto& host : hosts)
         if (!host.daemon || !host.daemon->desired().is_ready()) fail(host, "lvsd does not become ready");
     check_agreement();
-    write_files(delays_, false);
+    write_files(delays_, Edit::none);
     for (auto& host : hosts) {
         check_status(host);
         host.daemon->command(local_apply(true));

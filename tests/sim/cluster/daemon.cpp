@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The main loop and the drivers, with delays and faults in place of I/O.
+// The drivers, with delays and faults in place of I/O.
 #include <algorithm>
 #include <utility>
 
-#include "lvsd/base/overloaded.hpp"
 #include "lvsd/director/status/cluster_status.hpp"
 #include "lvsd/engine/convert.hpp"
 #include "lvsd/runner/resolver.hpp"
@@ -57,9 +56,10 @@ Daemon::Daemon(World& world, Host& host)
     director_.emplace(world.now, std::move(start));
     const auto& handoff = *desired().handoff;
     reconcile_.emplace(ipvs::ReconcileOptions{}, handoff.owned);
-    applied_.handoff = handoff.serial;
     sync_daemons_ = handoff.sync_daemons;
     sysctls_ = handoff.sysctls;
+    totals_ = [this](const std::string& service, std::uint64_t part) { return count_requests(service, part); };
+    loop_.emplace(*director_, Drivers{*this, *this, *this, proxy_, *this, *this, *this, *this, *this});
     wake();
 }
 
@@ -94,39 +94,10 @@ void Daemon::wake() {
 void Daemon::turn() {
     is_awake_ = false;
     if (desired().phase == Phase::exited) return;
-    turns_ = world_.now - std::exchange(last_turn_, world_.now) < 1ms ? turns_ + 1 : 0;
-    if (turns_ > 500) world_.fail(host_, "the director does not come to rest");
-    const bool is_warden_starting = warden_ && world_.now < warden_ready_;
-    auto out = director_->step(world_.now,
-                               {.table = reconcile_->table(),
-                                .owned = reconcile_->owned(),
-                                .sync_daemons = sync_daemons_,
-                                .sysctls = sysctls_,
-                                .proxies = {},
-                                .proxy_totals = [this](const std::string& service,
-                                                       std::uint64_t part) { return count_requests(service, part); },
-                                .ipvs_error = ipvs_error_,
-                                .is_table_settled = reconcile_->is_settled(),
-                                .is_table_stopped = is_table_stopped_,
-                                .has_former_proxy = std::ranges::any_of(
-                                    host_.requests, [this](const auto& each) { return each.second != host_.starts; }),
-                                .has_caught_up = bulk_sync_.has_ended(),
-                                .routers_run = applied_.routers != 0,
-                                .is_warden_starting = is_warden_starting,
-                                .warden_has_handoff = warden_ && wardens_handoff_ && !is_warden_starting,
-                                .choices = choices_of_peers(),
-                                .sent = &reconcile_->desired(),
-                                .neighbors = desired().cluster.value.key.empty() ? std::vector<cluster::Neighbor>()
-                                                                                 : neighbors_of(members())});
-    update_pools(out.pools);
-    reconcile(std::move(out.patch));
-    for (auto& effect : out.effects)
-        carry_out(effect);
-    if (desired().phase == Phase::exited) {
-        if (!callers_.empty()) world_.fail(host_, "lvsd ends without a reply to a command");
-        return after({}, [&world = world_, &host = host_] { world.end(host); });
-    }
-    const auto due = director_->deadline();
+    const auto configured = desired().checks.generation;
+    const auto due = loop_->turn();
+    if (desired().checks.generation != configured && desired().is_running()) world_.check_listeners(host_);
+    if (desired().is_running()) update_link();
     if (due && *due <= world_.now) return wake();
     if (std::exchange(timer_, due) == due || !due) return;
     after(*due - world_.now, [this, due] {
@@ -134,9 +105,56 @@ void Daemon::turn() {
     });
 }
 
+Time Daemon::now() const {
+    return world_.now;
+}
+
+Observed Daemon::observe() {
+    static const std::vector<Process> no_processes;
+    const bool is_warden_starting = warden_ && world_.now < warden_ready_;
+    const auto is_of_former = [this](const auto& request) { return request.second != host_.starts; };
+    return {
+        .table = reconcile_->table(),
+        .owned = reconcile_->owned(),
+        .sync_daemons = sync_daemons_,
+        .sysctls = sysctls_,
+        .proxies = no_processes,
+        .proxy_totals = totals_,
+        .ipvs_error = ipvs_error_,
+        .is_table_settled = reconcile_->is_settled(),
+        .is_table_stopped = is_table_stopped_,
+        .has_former_proxy = std::ranges::any_of(host_.requests, is_of_former),
+        .has_caught_up = bulk_sync_.has_ended(),
+        .routers_run = routers_run_,
+        .is_warden_starting = is_warden_starting,
+        .warden_has_handoff = warden_ && wardens_handoff_ && !is_warden_starting,
+        .choices = choices_of_peers(),
+        .sent = &reconcile_->desired(),
+        .neighbors = desired().cluster.value.key.empty() ? std::vector<cluster::Neighbor>() : neighbors_of(members())};
+}
+
+void Daemon::on_step(Time, const Outbox&) {
+    turns_ = world_.now - std::exchange(last_turn_, world_.now) < 1ms ? turns_ + 1 : 0;
+    if (turns_ > 500) world_.fail(host_, "the director does not come to rest");
+    if (desired().is_ready() && desired().phase < Phase::serving) world_.fail(host_, "lvsd is ready before it serves");
+    if (desired().phase == phase_) return;
+    phase_ = desired().phase;
+    world_.say(&host_, fmt::format("phase {}", static_cast<int>(phase_)));
+}
+
+void Daemon::carry_out(const ReadHost& read) {
+    handle(HostFacts{.full_nat = full_nat_facts(host_, *read.config)});
+}
+
+void Daemon::end_process() {
+    if (!callers_.empty()) world_.fail(host_, "lvsd ends without a reply to a command");
+    after({}, [&world = world_, &host = host_] { world.end(host); });
+}
+
 proxy::StatsTable::Total Daemon::count_requests(const std::string& service, std::uint64_t part) const {
     proxy::StatsTable::Total out{};
-    if (slots_) out.active = slots_->count(service, part).value_or(0);
+    out.active = proxy_.count(service, part);
+    if (host_.requests.empty()) return out;
     const auto& services = desired().config->services;
     if (const auto found = std::ranges::find(services, service, &model::VirtualService::name); found != services.end())
         for (const auto& [request, start] : host_.requests)
@@ -146,47 +164,174 @@ proxy::StatsTable::Total Daemon::count_requests(const std::string& service, std:
     return out;
 }
 
-// ---- Desired ----------------------------------------------------------------------------------------------
+// ---- checks -----------------------------------------------------------------------------------------------
 
-void Daemon::reconcile(std::optional<engine::Patch> patch) {
-    const auto& wanted = desired();
-    const auto before = std::exchange(applied_.phase, wanted.phase);
-    if (wanted.phase != before) world_.say(&host_, fmt::format("phase {}", static_cast<int>(wanted.phase)));
-    if (wanted.is_ready() && (wanted.routers.generation == 0 || wanted.phase < Phase::serving))
-        world_.fail(host_, "lvsd is ready before it serves");
-    if (patch) change_desired(std::move(*patch));
-    if (!wanted.is_ending()) reconcile_warden();
-    if (wanted.is_running()) reconcile_checks();
-    if (wanted.is_running()) reconcile_proxy();
-    const bool has_config = std::exchange(applied_.config, wanted.config_generation) != wanted.config_generation;
-    const bool has_cluster = std::exchange(applied_.cluster, wanted.cluster.generation) != wanted.cluster.generation;
-    if (wanted.is_running() && (has_config || has_cluster)) configure_link();
-    if (wanted.is_serving() && before < Phase::serving && !resumes_) world_.check_returned(host_, started_);
-    reconcile_store();
-    if (wanted.phase == Phase::catching_up) (void)bulk_sync_.begin(world_.now);
-    if (wanted.phase == Phase::taking_over) bulk_sync_.end();
-    if (wanted.is_running()) update_link();
-    reconcile_handoff();
-    if (wanted.is_serving()) {
-        for (const auto& [name, result] : wanted.trackers.value)
-            if (std::exchange(host_.trackers[name], result.good) && !result.good) world_.check_tracker(host_, name);
-        if (std::exchange(applied_.routers, wanted.routers.generation) != wanted.routers.generation) {
-            const bool takes_over = release_warden();
-            world_.reconcile_routers(host_, wanted.routers.value);
-            for (const auto& [election, router] : host_.routers)
-                if (takes_over)
-                    handle(RoleRead{router.name, Family::ipv4, router.machine.state() == vrrp::State::master});
-        }
-        if (std::exchange(applied_.trackers, wanted.trackers.generation) != wanted.trackers.generation)
-            world_.update_priorities(host_);
+void Daemon::reconcile_trials(const std::vector<engine::CheckWanted>& trials, const model::Global&) {
+    for (const auto& check : trials)
+        after(world_.delay(300ms), [this, check, generation = desired().trials.generation] {
+            if (generation == desired().trials.generation)
+                handle(TrialRun{check.id, {world_.passes(check.target), "tried"}});
+        });
+}
+
+void Daemon::reconcile_checks(const std::vector<engine::CheckWanted>&, const model::Global&) {
+    world_.on_config(host_);
+    recheck(world_.delay(300ms));
+}
+
+void Daemon::recheck(Duration delay) {
+    after(delay, [this] { run_checks({}); });
+}
+
+// Empty: all.
+void Daemon::run_checks(const std::vector<model::CheckId>& ids) {
+    for (const auto& check : desired().checks.value) {
+        if (!ids.empty() && std::ranges::count(ids, check.id) == 0) continue;
+        const bool up = world_.passes(check.target);
+        if (std::exchange(results_[check.id], up) != up) handle(CheckResult{check.id, {up, up ? "fine" : "refused"}});
+        handle(CheckRun{check.id, {world_.now, up}, {}});
     }
-    if (wanted.is_ending() && before < Phase::stopping) stop_drivers();
-    if (std::exchange(applied_.exports, wanted.exports.generation) != wanted.exports.generation)
-        host_.exports = wanted.exports.value;
+}
+
+void Daemon::carry_out(const RunChecks& run) {
+    after(world_.delay(300ms), [this, ids = run.ids] {
+        if (world_.delay(1s) > 500ms)  // one failed run does not change the health
+            for (const auto id : ids)
+                handle(CheckRun{id, {world_.now, false}, {}});
+        after(world_.delay(2s), [this, ids] { run_checks(ids); });
+    });
+}
+
+void Daemon::carry_out(const LookUp& lookup) {
+    const auto delay = world_.dns_fails ? world_.delay(kLookupTimeout) : world_.delay(100ms);
+    after(delay, [this, key = lookup.key, number = ++lookups_[lookup.key]] {
+        if (lookups_[key] != number) return;
+        const auto found = world_.dns.find(key.name);
+        runner::CommandEnd end{.number = static_cast<int>(runner::LookupStatus::no_answer)};
+        if (!world_.dns_fails && found != world_.dns.end())
+            end = {.output = runner::print_answer({{{found->second}}, 30})};
+        handle(Resolved{key, end});
+    });
+}
+
+// ---- virtual routers --------------------------------------------------------------------------------------
+
+void Daemon::take_results(const TrackerResults& results) {
+    for (const auto& [name, result] : results)
+        if (std::exchange(host_.trackers[name], result.good) && !result.good) world_.check_tracker(host_, name);
+}
+
+void Daemon::reconcile_routers(const DesiredRouters& routers, const TrackerResults& results) {
+    if (host_.warden) world_.fail(host_, "lvsd and the former warden both run the routers");
+    if (!routers_run_ && !resumes_) world_.check_returned(host_, started_);
+    routers_run_ = true;
+    take_results(results);
+    world_.reconcile_routers(host_, routers);
+}
+
+void Daemon::set_tracker_results(const DesiredRouters&, const TrackerResults& results) {
+    take_results(results);
+    world_.update_priorities(host_);
+}
+
+void Daemon::read_roles() {
+    for (const auto& [election, router] : host_.routers)
+        handle(RoleRead{router.name, Family::ipv4, router.machine.state() == vrrp::State::master});
+}
+
+void Daemon::carry_out(const Steer& steer) {
+    const std::array<vrrp::Input, 3> inputs{vrrp::Hold{}, vrrp::Release{}, vrrp::Failover{}};
+    for (const auto& [election, router] : host_.routers)
+        if (router.name == steer.router)
+            world_.steer(host_, election, inputs.at(static_cast<std::size_t>(steer.action)));
+}
+
+void Daemon::stop_routers() {
+    if (is_detached_ || !routers_run_) return;
+    if (desired().ending.is_restart && warden_ && warden_->lease > Duration{})
+        world_.fail(host_, "a restart gives up the addresses");
+    world_.stop_routers(host_);
+}
+
+// ---- the handoff ------------------------------------------------------------------------------------------
+
+void Daemon::reconcile_warden(const std::optional<warden::WardenConfig>& config) {
+    if (config == warden_) return;
+    warden_ = config;
+    warden_ready_ = world_.now + world_.delay(50ms);
+    after(warden_ready_ - world_.now, [this] { wake(); });
+}
+
+void Daemon::give_handoff(const Handoff& handoff, const model::Config&) {
+    if (!handoff_text_) handoff_text_ = print_handoff(handoff, machine());
+    wardens_handoff_ = handoff_text_;
+}
+
+void Daemon::write_handoff(const Handoff& handoff, bool allows_spare) {
+    handoff_text_ = print_handoff(handoff, machine());
+    host_.last_serial = handoff.serial;
+    disk_free_ = std::max(disk_free_, world_.now) + world_.delay(host_.disk == Host::Disk::slow ? 6s : 20ms);
+    after(disk_free_ - world_.now, [this, text = *handoff_text_, serial = handoff.serial, allows_spare] {
+        if (host_.disk != Host::Disk::full) host_.handoff = text;
+        host_.spare = host_.disk == Host::Disk::full && allows_spare ? std::optional(text) : std::nullopt;
+        handle(Stored{serial, host_.disk == Host::Disk::full ? "no space" : ""});
+    });
+}
+
+// The former warden withdraws the routes of a table that this lvsd does not use.
+void Daemon::take_over() {
+    if (host_.warden && host_.exports.table != warden_.value_or(warden::WardenConfig{}).table) host_.exports = {};
+    host_.warden.reset();
+}
+
+void Daemon::end_lease() {
+    if (!host_.warden) return;
+    take_over();
+    world_.stop_routers(host_);
+}
+
+void Daemon::leave_warden() {
+    if (host_.warden) return;  // the former warden still runs the routers
+    if (!warden_ || !wardens_handoff_ || warden_->lease == Duration{}) {
+        host_.exports = {};
+        return world_.stop_routers(host_);
+    }
+    std::optional<Duration> proxy_lease;
+    if (const auto& global = desired().config->global; !desired().proxy.value.empty() && global.track_self_check)
+        proxy_lease = global.proxy_restart_lease;
+    host_.warden = {*wardens_handoff_, warden::Lease(world_.now, warden_->lease, proxy_lease)};
+}
+
+// ---- the operator -----------------------------------------------------------------------------------------
+
+void Daemon::on_ready() {
+    if (!routers_run_) world_.fail(host_, "lvsd is ready before its routers run");
+}
+
+void Daemon::on_stopping() {
+    if (first_stop_ == Signal::restart && !desired().ending.keeps_table) world_.fail(host_, "a restart becomes a stop");
+}
+
+void Daemon::carry_out(Emit& one) {
+    world_.say(&host_, one.event.message);
+}
+
+void Daemon::carry_out(const Reply& reply) {
+    const auto caller = callers_.extract(reply.id);
+    if (!caller) world_.fail(host_, "a command got two replies");
+    if (world_.with_transcript)
+        world_.say(&host_, "reply: " + reply.answer.error_text + reply.answer.text.substr(0, 200));
+    if (caller.mapped()) caller.mapped()(reply.answer);
+}
+
+// ---- the kernel -------------------------------------------------------------------------------------------
+
+void Daemon::configure_ipvs() {
+    reconcile_->set_interval(world_.now, desired().config->global.reconcile_interval);
 }
 
 // The kernel follows at once, unless it refuses. Then lvsd tries again less and less often.
-void Daemon::change_desired(engine::Patch patch) {
+void Daemon::change_table(engine::Patch patch) {
     world_.check_one_writer(host_, patch, reconcile_->desired());
     ipvs::Table changed;
     bool removes = false;
@@ -208,177 +353,42 @@ void Daemon::change_desired(engine::Patch patch) {
     perform(effects);
 }
 
-void Daemon::reconcile_checks() {
-    const auto& wanted = desired();
-    if (std::exchange(applied_.trials, wanted.trials.generation) != wanted.trials.generation)
-        for (const auto& check : wanted.trials.value)
-            after(world_.delay(300ms), [this, check, generation = applied_.trials] {
-                if (generation == applied_.trials) handle(TrialRun{check.id, {world_.passes(check.target), "tried"}});
-            });
-    if (std::exchange(applied_.checks, wanted.checks.generation) == wanted.checks.generation) return;
-    reconcile_->set_interval(world_.now, wanted.config->global.reconcile_interval);
-    world_.on_config(host_);
-    recheck(world_.delay(300ms));
+void Daemon::carry_out(const ReadTable&) {
+    after(world_.delay(5ms), [this] { handle(TableFound{counted_table(host_, std::nullopt)}); });
 }
 
-void Daemon::recheck(Duration delay) {
-    after(delay, [this] { run_checks({}); });
+void Daemon::carry_out(ReadServices& read) {
+    ipvs::Effects effects;
+    reconcile_->reconcile_services(world_.now, std::move(read.keys), effects);
+    perform(effects);
 }
 
-// Empty: all.
-void Daemon::run_checks(const std::vector<model::CheckId>& ids) {
-    for (const auto& check : desired().checks.value) {
-        if (!ids.empty() && std::ranges::count(ids, check.id) == 0) continue;
-        const bool up = world_.passes(check.target);
-        if (std::exchange(results_[check.id], up) != up) handle(CheckResult{check.id, {up, up ? "fine" : "refused"}});
-        handle(CheckRun{check.id, {world_.now, up}, {}});
-    }
-}
-
-void Daemon::reconcile_warden() {
-    if (std::exchange(warden_, desired().warden.value) == desired().warden.value) return;
-    warden_ready_ = world_.now + world_.delay(50ms);
-    after(warden_ready_ - world_.now, [this] { wake(); });
-}
-
-void Daemon::reconcile_handoff() {
-    const auto& handoff = *desired().handoff;
-    const bool is_new = std::exchange(applied_.handoff, handoff.serial) != handoff.serial;
-    const bool gives = desired().gives_handoff();
-    if (!is_new && (!gives || wardens_handoff_)) return;
-    const auto text = print_handoff(handoff, machine());
-    if (gives) wardens_handoff_ = text;
-    if (!is_new) return;
-    host_.last_serial = handoff.serial;
-    disk_free_ = std::max(disk_free_, world_.now) + world_.delay(host_.disk == Host::Disk::slow ? 6s : 20ms);
-    after(disk_free_ - world_.now, [this, text, serial = handoff.serial, allows_spare = desired().allows_spare()] {
-        if (host_.disk != Host::Disk::full) host_.handoff = text;
-        host_.spare = host_.disk == Host::Disk::full && allows_spare ? std::optional(text) : std::nullopt;
-        handle(Stored{serial, host_.disk == Host::Disk::full ? "no space" : ""});
+void Daemon::carry_out(ListSessions& list) {
+    after(world_.delay(20ms), [this, departures = list.departures] {
+        for (const auto& [departure, forward] : departures)
+            host_.listed.insert(departure);
+        handle(SessionsListed{});
     });
 }
 
-// The former warden withdraws the routes of a table that this lvsd does not use.
-bool Daemon::release_warden() {
-    if (host_.warden && host_.exports.table != warden_.value_or(warden::WardenConfig{}).table) host_.exports = {};
-    return std::exchange(host_.warden, std::nullopt).has_value();
+void Daemon::carry_out(const SendConnections& send) {
+    after(world_.delay(500ms), [this, id = send.id] { handle(ConnectionsSent{id, ""}); });
 }
 
-void Daemon::leave_warden() {
-    if (host_.warden) return;  // the former warden still runs the routers
-    if (!warden_ || !wardens_handoff_ || warden_->lease == Duration{}) {
-        host_.exports = {};
-        return world_.stop_routers(host_);
-    }
-    std::optional<Duration> proxy_lease;
-    if (const auto& global = desired().config->global; !desired().proxy.value.empty() && global.track_self_check)
-        proxy_lease = global.proxy_restart_lease;
-    host_.warden = {*wardens_handoff_, warden::Lease(world_.now, warden_->lease, proxy_lease)};
+void Daemon::stop_sync_daemons() {
+    if (sync_daemons_ == host_.sync_daemons) host_.sync_daemons.clear();
+    sync_daemons_.clear();
 }
 
-void Daemon::stop_drivers() {
+void Daemon::stop_table() {
     const auto& ending = desired().ending;
-    if (ending.is_restart && !ending.detaches && applied_.routers != 0 && warden_ && warden_->lease > Duration{})
-        world_.fail(host_, "a restart gives up the addresses");
-    if (first_stop_ == Signal::restart && !ending.keeps_table) world_.fail(host_, "a restart becomes a stop");
-    world_.cut_wires(host_, false);
-    if (!ending.is_restart) host_.requests.clear();
-    if (!ending.detaches) world_.end_sessions(host_, true);
-    if (channel_) {
-        peers::Effects bye;
-        channel_->leave(world_.now, bye);
-        update_link(std::move(bye));
-        channel_.reset();
-    }
-    if (ending.detaches) {
-        leave_warden();
-    } else {
-        release_warden();
-        world_.stop_routers(host_);
-    }
-    warden_.reset();
-    if (!ending.keeps_table) {
+    if (!ending.keeps_table)
         if (const auto found = sysctls_.extract("expire_nodest_conn")) host_.has_sysctl = found.mapped() == "1";
-        if (std::exchange(sync_daemons_, {}) == host_.sync_daemons) host_.sync_daemons.clear();
-    }
     ipvs::Effects effects;
     if (ending.stops_table)
         reconcile_->stop(world_.now, ending.keeps_table ? model::OnStop::keep : model::OnStop::remove, effects);
     perform(effects);
 }
-
-// ---- effects ----------------------------------------------------------------------------------------------
-
-void Daemon::carry_out(Effect& effect) {
-    const Overloaded handlers{
-        [this](Emit& emit) { world_.say(&host_, emit.event.message); },
-        [this](ReadConfig& read) { read_config(read); },
-        [this](WriteFiles& write) { write_files(write); },
-        [this](cluster::LinkCommand& command) { world_.use_link(host_, command); },
-        [this](LookUp& lookup) { resolve(lookup); },
-        [this](ReadHost& read) { handle(HostFacts{.full_nat = full_nat_facts(host_, *read.config)}); },
-        [this](ReadTable&) {
-            after(world_.delay(5ms), [this] { handle(TableFound{counted_table(host_, std::nullopt)}); });
-        },
-        [this](ReadServices& read) {
-            ipvs::Effects effects;
-            reconcile_->reconcile_services(world_.now, std::move(read.keys), effects);
-            perform(effects);
-        },
-        [this](RunChecks& run) {
-            after(world_.delay(300ms), [this, ids = run.ids] {
-                if (world_.delay(1s) > 500ms)  // one failed run does not change the health
-                    for (const auto id : ids)
-                        handle(CheckRun{id, {world_.now, false}, {}});
-                after(world_.delay(2s), [this, ids] { run_checks(ids); });
-            });
-        },
-        [this](ListSessions& list) {
-            after(world_.delay(20ms), [this, departures = list.departures] {
-                for (const auto& [departure, forward] : departures)
-                    host_.listed.insert(departure);
-                handle(SessionsListed{});
-            });
-        },
-        [this](Steer& steer) {
-            const std::array<vrrp::Input, 3> inputs{vrrp::Hold{}, vrrp::Release{}, vrrp::Failover{}};
-            for (const auto& [election, router] : host_.routers)
-                if (router.name == steer.router)
-                    world_.steer(host_, election, inputs.at(static_cast<std::size_t>(steer.action)));
-        },
-        [this](SendConnections& send) {
-            after(world_.delay(500ms), [this, id = send.id] { handle(ConnectionsSent{id, ""}); });
-        },
-        [this](Reply& reply) {
-            const auto caller = callers_.extract(reply.id);
-            if (!caller) world_.fail(host_, "a command got two replies");
-            if (world_.with_transcript)
-                world_.say(&host_, "reply: " + reply.answer.error_text + reply.answer.text.substr(0, 200));
-            if (caller.mapped()) caller.mapped()(reply.answer);
-        },
-        // The simulated world does not notice these.
-        [](EmitChanges&) {},
-        [](LogWarning&) {},
-        [](SendGarp&) {},
-        [](ResetSessions&) {},
-        [](KillOrphanedProxies&) {},
-    };
-    std::visit(handlers, effect);
-}
-
-void Daemon::resolve(const LookUp& lookup) {
-    const auto delay = world_.dns_fails ? world_.delay(kLookupTimeout) : world_.delay(100ms);
-    after(delay, [this, key = lookup.key, number = ++lookups_[lookup.key]] {
-        if (lookups_[key] != number) return;
-        const auto found = world_.dns.find(key.name);
-        runner::CommandEnd end{.number = static_cast<int>(runner::LookupStatus::no_answer)};
-        if (!world_.dns_fails && found != world_.dns.end())
-            end = {.output = runner::print_answer({{{found->second}}, 30})};
-        handle(Resolved{key, end});
-    });
-}
-
-// ---- the kernel -------------------------------------------------------------------------------------------
 
 void Daemon::read_kernel(const ipvs::Scope& scope) {
     ipvs::Effects effects;
@@ -441,6 +451,7 @@ void Daemon::perform(const ipvs::Effects& effects) {
 state::Snapshot Daemon::status() const {
     Readings readings;
     readings.table = &reconcile_->table();
+    readings.proxy_totals = totals_;
     readings.daemon.ipvs.last_error = ipvs_error_;
     return director_->status(std::move(readings));
 }

@@ -295,6 +295,12 @@ void World::check_status(Host& host) {
             given != host.holds.end() && host.daemon->has_routers() &&
             (router.machine.held() != given->second || desired.handoff->held.contains(router.name) != given->second))
             fail(host, "the last hold or release of " + router.name + " does not hold");
+    check_failovers(host);
+    check_requests(host, status);
+}
+
+// Also call it right after a reload: a router that has forgotten its failover is soon master, and that ends a failover.
+void World::check_failovers(Host& host) {
     for (const auto& [election, router] : host.routers)
         if (router.has_failed_over && !router.machine.preempt_suspended())
             fail(host, router.name + " has forgotten its failover");
@@ -355,6 +361,7 @@ void World::check_promise() {
 void World::check_routes(Host& host) {
     const auto& desired = host.daemon->desired();
     const auto status = host.daemon->status();
+    check_requests(host, status);
     for (std::size_t i = 0; i < desired.config->services.size(); ++i) {
         const auto& service = desired.config->services[i];
         const auto proxied = std::ranges::find(desired.proxy.value, service.name, &proxy::Service::name);

@@ -24,6 +24,37 @@ void Daemon::configure_link() {
     report_.config = desired().cluster.value.is_applying ? 0 : digest->hash();
 }
 
+void Daemon::set_choices(const std::vector<peers::Choice>& choices) {
+    if (!channel_) return;
+    peers::Effects effects;
+    channel_->set_choices(world_.now, choices, effects);
+    update_link(std::move(effects));
+}
+
+// Multicast always arrives here.
+const std::vector<model::AdvertMember>& Daemon::advert_members() const {
+    static const std::vector<model::AdvertMember> none;
+    return none;
+}
+
+void Daemon::carry_out(cluster::LinkCommand& link_command) {
+    world_.use_link(host_, link_command);
+}
+
+void Daemon::stop_links(bool is_final) {
+    world_.cut_wires(host_, false);
+    if (!channel_) return;
+    peers::Effects bye;
+    channel_->leave(world_.now, bye, is_final);
+    update_link(std::move(bye));
+    channel_.reset();
+}
+
+void Daemon::on_phase() {
+    if (desired().phase == director::Phase::catching_up) (void)bulk_sync_.begin(world_.now);
+    if (desired().phase == director::Phase::taking_over) bulk_sync_.end();
+}
+
 void Daemon::tick() {
     if (!channel_) return;
     peers::Effects effects;
@@ -64,8 +95,6 @@ void Daemon::update_link(peers::Effects effects) {
             });
         report_.conn_sync = bulk_sync_.sync_state();
         channel_->set_report(world_.now, report_, {}, effects);
-        if (std::exchange(applied_.choices, desired().choices.generation) != desired().choices.generation)
-            channel_->set_choices(world_.now, desired().choices.value, effects);
     }
     if (bulk_sync_.has_ended() != had_ended || !effects.notices.empty()) wake();
     for (auto& datagram : effects.send)

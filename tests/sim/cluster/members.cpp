@@ -66,8 +66,8 @@ void World::make_cluster() {
 }
 
 // The operator edits lvsd's own file, or names another.
-void World::apply_everywhere(Host& host, Random& random) {
-    const auto files = edited_files(random);
+void World::apply_everywhere(Host& host, Random& random, Edit wanted) {
+    const auto files = edited_files(random, wanted);
     const bool is_in_place = random.chance(40) && !host.before_edit && host.daemon->is_idle();
     dbus::Apply command{is_in_place ? "" : files->text, random.chance(80)};
     command.rollout.scope = random.chance(30) ? Scope::partial : Scope::cluster;

@@ -111,7 +111,7 @@ director::ConfigLoaded World::load(const Host& host, const cluster::Blob& files)
     return out;
 }
 
-void Daemon::read_config(const director::ReadConfig& read) {
+void Daemon::carry_out(const director::ReadConfig& read, const director::Files&) {
     after(world_.delay(30ms), [this, read] {
         const auto files = read.files                 ? read.files
                            : read.path == "lvsd.toml" ? host_.files
@@ -125,7 +125,7 @@ void Daemon::read_config(const director::ReadConfig& read) {
     });
 }
 
-void Daemon::write_files(const director::WriteFiles& write) {
+void Daemon::carry_out(director::WriteFiles& write) {
     after(world_.delay(host_.disk == Host::Disk::slow ? 6s : 20ms), [this, write] {
         if (host_.disk == Host::Disk::full) return handle(director::FilesWritten{"write: no space"});
         if (write.files) world_.check_written(host_, write.files);
@@ -146,16 +146,15 @@ cluster::Store Daemon::read_store() const {
 }
 
 // While a write runs, only the newest one waits.
-void Daemon::reconcile_store() {
-    const auto& [store, generation] = desired().store;
-    if (is_storing_ || std::exchange(applied_.store, generation) == generation) return;
+void Daemon::write_store(const director::Versioned<cluster::Store>& store) {
+    if (is_storing_) return;
     is_storing_ = true;
     after(world_.delay(host_.disk == Host::Disk::slow ? 6s : 20ms),
-          [this, files = cluster::print_store(store, machine().wall_offset_ns), number = generation] {
+          [this, files = cluster::print_store(store.value, machine().wall_offset_ns), number = store.generation] {
               if (host_.disk != Host::Disk::full) host_.store = files;
               is_storing_ = false;
               handle(director::ClusterStored{number, host_.disk == Host::Disk::full ? "no space" : ""});
-              reconcile_store();
+              if (desired().store.generation != number) write_store(desired().store);
           });
 }
 

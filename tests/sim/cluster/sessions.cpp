@@ -9,44 +9,13 @@
 
 namespace lvs::sim {
 
-void Daemon::update_pools(const proxy::PoolChanges& changes) {
-    if (changes.empty()) return;
-    if (slots_) world_.end_sessions(host_);
-    for (const auto& [position, pools] : changes) {
-        const auto& service = desired().proxy.value.at(position);
-        if (slots_) slots_->update_deadlines(world_.now, service);
-        for (const auto index : pools) {
-            auto& pool = proxied_.at(position).pools.at(index);
-            for (const auto& [at, member] : changes_between(pool.servers, service.pools.at(index).servers))
-                pool.servers[at] = member;
-            if (slots_) slots_->assign(service, pool);
-        }
-    }
-    if (!slots_) return;
-    world_.end_sessions(host_);
-    world_.check_sessions(host_);
-}
-
-void Daemon::reconcile_proxy() {
-    if (std::exchange(applied_.proxy, desired().proxy.generation) == desired().proxy.generation) return;
-    proxied_ = desired().proxy.value;
-    if (!host_.memory && std::ranges::count(proxied_, proxy::Mode::tcp, &proxy::Service::mode) == 0) return;
-    if (!host_.memory) host_.memory = proxy::map_memory();
-    if (!slots_) slots_.emplace(*host_.memory, world_.now);
-    host_.memory->used_rows = 1;
-    world_.end_sessions(host_);
-    slots_->update(world_.now, proxied_);
-    world_.end_sessions(host_);
-    world_.check_sessions(host_);
-}
-
 void World::open_sessions(Host& host) {
-    for (const auto& service : host.daemon->proxied())
-        if (service.mode == proxy::Mode::tcp && host.sessions.size() < 30)
-            for (const auto& member : service.pools.front().servers) {
+    for (const auto& [id, service] : host.daemon->worker().services())
+        if (service->config->mode == proxy::Mode::tcp && host.sessions.size() < 30)
+            for (const auto& member : service->config->pools.front()->config().servers) {
                 if (member.weight == 0) continue;
                 std::vector<ipvs::ServiceKey> keys;
-                for (const auto& address : service.addresses)
+                for (const auto& address : service->addresses)
                     keys.emplace_back(ipvs::AddressKey{ipvs::Protocol::tcp, address});
                 host.sessions.push_back({keys, member.address, member.slots.own});
                 ++host.memory->cells[0][member.slots.own].requests;

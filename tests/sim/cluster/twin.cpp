@@ -38,7 +38,7 @@ std::vector<std::string> World::run_twin(const std::vector<Action>& actions, boo
     if (dns_fails || is_partitioned || !host.daemon) return {};
     // An lvsd that starts refuses the reload. It then repeats a failed lookup later than a restart would.
     if (had_dns_fault_ && !host.daemon->desired().is_running()) return {};
-    write_files(delays_, false);
+    write_files(delays_, Edit::none);
     host.daemon->command(local_apply(true));
     wait(4s);  // the checks have reported
     // If the warden wins an election, only the next lvsd can add the services of a master.

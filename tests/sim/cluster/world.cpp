@@ -141,16 +141,16 @@ void World::reconcile_routers(Host& host, const director::DesiredRouters& desire
         perform(host, election, effects);
         if (is_new && desired.held.contains(of->name)) steer(host, election, vrrp::Hold{});
     }
+    check_failovers(host);
     update_priorities(host);
 }
 
 void World::replace_machine(Host& host, const model::Election& election, const vrrp::Config& config) {
     auto& machine = host.routers.at(election).machine;
-    const auto former = machine;
+    const auto former = machine.overrides();
     if (machine.running()) steer(host, election, vrrp::Stop{});
     machine = vrrp::Machine(config);
-    if (former.held()) steer(host, election, vrrp::Hold{});
-    if (former.preempt_suspended()) machine.inherit_failover();
+    machine.inherit(former);
 }
 
 void World::update_priorities(Host& host) {

@@ -2,11 +2,12 @@
 //
 // A cluster in virtual time: two or three machines, each with lvsd and its warden.
 //
-// Real: Director, the engine, the plan, ipvs::Reconcile, vrrp::Machine, warden::Lease, peers::Channel, peers::BulkSync,
-// proxy::SlotTable (sessions.cpp), the configuration parser, the handoff's text, all of lvsd/cluster.
-// Fake: the main loop and its drivers (daemon.cpp, link.cpp), the kernel's table with its connections, the disk, the name
-// service, the network, servers and clients. One history in four has the cluster link, because it costs much time. Half of
-// these have a key, and so the replication link (replication.cpp).
+// Real: Director and its Loop, the engine, the plan, ipvs::Reconcile, vrrp::Machine, warden::Lease, peers::Channel,
+// peers::BulkSync, proxy::Balancer with its commands and slots (proxy.cpp), the configuration parser, the handoff's text,
+// all of lvsd/cluster.
+// Fake: the drivers (daemon.cpp, link.cpp), the kernel's table with its connections, the disk, the name service, the
+// network, servers and clients. One history in four has the cluster link, because it costs much time. Half of these
+// have a key, and so the replication link (replication.cpp).
 //
 // actions.cpp and edits.cpp make the history. invariants.cpp and choices.cpp say what must hold, and twin.cpp that a restart
 // is invisible. members.cpp has the actions and the rules of a cluster with a key.
@@ -23,10 +24,11 @@
 
 #include "ipvs/reconcile.hpp"
 #include "lvsd/director/director.hpp"
+#include "lvsd/director/loop/loop.hpp"
 #include "lvsd/model/pools.hpp"
 #include "lvsd/peers/bulk_sync.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
-#include "lvsd/proxy/slot_table.hpp"
+#include "tests/sim/cluster/proxy.hpp"
 #include "tests/sim/random.hpp"
 #include "vrrp/vrrp.hpp"
 
@@ -37,6 +39,9 @@ using namespace std::chrono_literals;
 struct Failure {
     std::string what;
 };
+
+// The change of the configuration, for an action that makes one.
+enum class Edit : std::uint8_t { none, any, undo, remove_overridden, virtual_mac };
 
 struct Action {
     enum class Kind : std::uint8_t {
@@ -71,6 +76,7 @@ struct Action {
     Kind kind = Kind::reload;
     std::uint64_t seed = 0;  // for its details, so that removing an action does not change the others
     Duration pause{};        // after it
+    Edit edit = Edit::any;
 };
 [[nodiscard]] dbus::Command local_apply(bool force);
 [[nodiscard]] std::vector<Action> history_of(std::uint64_t seed);
@@ -180,7 +186,14 @@ struct Host {
 };
 
 // lvsd: the director with fake drivers, as in lvsd/director/io/.
-class Daemon {
+class Daemon final : director::LoopOwner,
+                     director::IpvsDrivers,
+                     director::CheckDrivers,
+                     director::AddressDrivers,
+                     director::LinkDrivers,
+                     director::FileDrivers,
+                     director::HandoffDrivers,
+                     director::OperatorDrivers {
 public:
     using OnReply = std::function<void(const dbus::Answer&)>;
     Daemon(World& world, Host& host);
@@ -194,40 +207,98 @@ public:
     [[nodiscard]] bool has_warden() const { return warden_ && warden_->lease >= 5s && ipvs_error_.empty(); }
     void leave_warden();  // this process ends without a stop
     [[nodiscard]] const director::Desired& desired() const { return director_->desired(); }
-    [[nodiscard]] bool has_routers() const { return applied_.routers != 0 && !desired().is_ending(); }
+    [[nodiscard]] bool has_routers() const { return routers_run_ && !desired().is_ending(); }
     [[nodiscard]] bool is_idle() const { return callers_.empty() && desired().is_ready(); }
     [[nodiscard]] state::Snapshot status() const;
     [[nodiscard]] std::vector<std::string> secrets() const;  // that its replication link accepts
     [[nodiscard]] Time started() const { return started_; }
-    [[nodiscard]] const std::vector<proxy::Service>& proxied() const { return proxied_; }  // with their slots
+    [[nodiscard]] bool is_at_rest() const { return !is_awake_; }
+    [[nodiscard]] Proxy& worker() { return proxy_; }
     [[nodiscard]] proxy::StatsTable::Total count_requests(const std::string& service, std::uint64_t part) const;
 
 private:
     void after(Duration delay, std::function<void()> action);
     void wake();
-    void reconcile(std::optional<engine::Patch> patch);
-    void reconcile_checks();
-    void reconcile_handoff();
-    void reconcile_warden();
-    bool release_warden();  // false: there was none
-    void stop_drivers();
-    void carry_out(director::Effect& effect);
-    void resolve(const director::LookUp& lookup);
+    Time now() const override;
+    director::Observed observe() override;
+    void on_step(Time begin, const director::Outbox& out) override;
+    void carry_out(const director::ReadHost& read) override;
+    void end_process() override;
+
+    void configure_ipvs() override;
+    void change_table(engine::Patch patch) override;
+    void carry_out(const director::ReadTable& read) override;
+    void carry_out(director::ReadServices& read) override;
+    void carry_out(director::ListSessions& list) override;
+    void carry_out(const director::SendConnections& send) override;
+    void stop_sync_daemons() override;
+    void stop_table() override;
     void perform(const ipvs::Effects& effects);
-    void read_kernel(const ipvs::Scope& scope);
+    void read_kernel(const ipvs::Scope& scope);  // also sets the sysctls and the sync daemons
     void apply(const std::vector<ipvs::Command>& commands);
-    void change_desired(engine::Patch patch);
+
+    void reconcile_checks(const std::vector<engine::CheckWanted>& checks, const model::Global& global) override;
+    void reconcile_trials(const std::vector<engine::CheckWanted>& trials, const model::Global& global) override;
+    void carry_out(const director::LookUp& lookup) override;
+    void carry_out(const director::RunChecks& run) override;
     void run_checks(const std::vector<model::CheckId>& ids);
-    void reconcile_proxy();
-    void update_pools(const proxy::PoolChanges& changes);  // sessions.cpp
+
+    void reconcile_routers(const director::DesiredRouters& routers, const TrackerResults& results) override;
+    void set_tracker_results(const director::DesiredRouters& routers, const TrackerResults& results) override;
+    void read_roles() override;
+    void reconcile_exports(const announce::Exports& exports, Duration) override { host_.exports = exports; }
+    void carry_out(const director::Steer& steer) override;
+    void detach_addresses() override { is_detached_ = true; }
+    void stop_routers() override;
+    void take_results(const TrackerResults& results);
+
+    void write_handoff(const director::Handoff& handoff, bool allows_spare) override;
+    void give_handoff(const director::Handoff& handoff, const model::Config& config) override;
+    void reconcile_warden(const std::optional<warden::WardenConfig>& config) override;
+    void detach_warden() override { leave_warden(); }
+    bool has_former_warden() const override { return host_.warden.has_value(); }
+    void take_over() override;
+    void end_lease() override;
+
+    void on_ready() override;
+    void on_stopping() override;
+    void carry_out(director::Emit& one) override;
+    void carry_out(const director::Reply& reply) override;
+
+    // The simulated world does not notice these.
+    void reconcile_sync_daemons() override {}
+    void reconcile_kernel_settings() override {}
+    void carry_out(const director::ResetSessions&) override {}
+    void forget_former_results() override {}
+    void stop_checks() override {}
+    void configure_addresses(const model::Config&) override {}
+    void set_masters(const std::set<std::string>&) override {}
+    void set_advert_members(const std::vector<model::AdvertMember>&) override {}
+    void carry_out(const director::SendGarp&) override {}
+    void watch_config(const director::Files&) override {}
+    void watch_certificates(const director::Files&) override {}
+    void stop_watching() override {}
+    void configure_outputs(const model::Config&) override {}
+    void on_reloading() override {}
+    void carry_out(const director::EmitChanges&) override {}
+    void carry_out(const director::LogWarning&) override {}
+    void flush_events() override {}
+    void await_notify_programs() override {}
 
     // replication.cpp
-    void read_config(const director::ReadConfig& read);
-    void write_files(const director::WriteFiles& write);
+    void carry_out(const director::ReadConfig& read, const director::Files& in_force) override;
+    void carry_out(director::WriteFiles& write) override;
+    void write_store(const director::Versioned<cluster::Store>& store) override;
     [[nodiscard]] cluster::Store read_store() const;
-    void reconcile_store();
 
     // link.cpp
+    void configure_links(const director::Desired&) override { configure_link(); }
+    void reconcile_links(const director::ClusterSettings&) override { configure_link(); }
+    void set_choices(const std::vector<peers::Choice>& choices) override;
+    const std::vector<model::AdvertMember>& advert_members() const override;
+    void carry_out(cluster::LinkCommand& link_command) override;
+    void stop_links(bool is_final) override;
+    void on_phase() override;
     void configure_link();
     void tick();
     void update_link(peers::Effects effects = {});
@@ -240,13 +311,10 @@ private:
     Host& host_;
     std::optional<director::Director> director_;
     std::optional<ipvs::Reconcile> reconcile_;
-    struct Applied {
-        std::uint64_t config = 0, checks = 0, trials = 0, routers = 0, trackers = 0, exports = 0, handoff = 0;
-        std::uint64_t proxy = 0, choices = 0, store = 0, cluster = 0;
-        director::Phase phase = director::Phase::reading;
-    } applied_;
-    std::vector<proxy::Service> proxied_;
-    std::optional<proxy::SlotTable> slots_;
+    Proxy proxy_{world_, host_};
+    director::ProxyTotals totals_;
+    std::optional<director::Loop> loop_;
+    director::Phase phase_ = director::Phase::reading;  // after the last step
     std::map<model::CheckId, std::optional<bool>> results_;
     std::map<director::RequestId, OnReply> callers_;
     std::map<model::HostKey, std::uint64_t> lookups_;
@@ -259,12 +327,13 @@ private:
     std::optional<Time> timer_, reconcile_timer_;
     std::optional<warden::WardenConfig> warden_;
     Time warden_ready_{};
-    std::optional<std::string> wardens_handoff_;
+    std::optional<std::string> handoff_text_, wardens_handoff_;
     ipvs::SyncDaemons sync_daemons_;
     ipvs::SysctlValues sysctls_;
     std::string ipvs_error_;
     Time started_{};
     bool is_awake_ = false, is_table_stopped_ = false, is_storing_ = false, resumes_ = false;
+    bool routers_run_ = false, is_detached_ = false;
 };
 
 struct Wire {  // a connection of the replication link
@@ -308,6 +377,7 @@ public:
     void check_command(Host& host, const ipvs::Command& command);
     void check_catch_up(Host& host, const Connection& connection);
     void check_status(Host& host);
+    void check_failovers(Host& host);
     void check_promise();
     void check_revived(Host& host, const engine::OverrideMap& absent, const std::string& plan);
     void check_tracker(Host& host, const std::string& name);
@@ -322,6 +392,11 @@ public:
     void before_start(Host& host, const cluster::Store& store);
     void check_returned(Host& host, Time started);
     void check_written(Host& host, const cluster::Blob& files);
+
+    // proxy.cpp
+    void check_listeners(Host& host);
+    void check_requests(Host& host, const state::Snapshot& status);
+    void check_request(Host& host, const state::Service& service, const state::HttpRoute* route);
 
     // sessions.cpp
     void open_sessions(Host& host);
@@ -350,9 +425,10 @@ private:
     void replace_machine(Host& host, const model::Election& election, const vrrp::Config& config);
     void watch_lease(Host& host);
     void disturb(Action::Kind kind, Host& host, Random& random);
-    void write_files(Random& random, bool edits);
-    [[nodiscard]] cluster::Blob edited_files(Random& random);
-    void planned_reload(Host& host, Random& random);
+    void write_files(Random& random, Edit wanted);
+    [[nodiscard]] cluster::Blob edited_files(Random& random, Edit wanted);
+    void remove_overridden(model::Config& config) const;
+    void planned_reload(Host& host, Random& random, Edit wanted);
     void command_server(Host& host, Random random);
     void command_router(Host& host, Random& random);
     void connect(Host& host, Random& random);
@@ -379,7 +455,7 @@ private:
 
     // members.cpp
     void make_cluster();
-    void apply_everywhere(Host& host, Random& random);
+    void apply_everywhere(Host& host, Random& random, Edit wanted);
     void interrupt(Random random);
     static void undo_edit(Host& host);
     void command_cluster(Action::Kind kind, Host& host, Random& random);

@@ -2,6 +2,8 @@
 //
 // The texts about the other directors.
 #include "lvsd/director/status/cluster_status.hpp"
+#include "lvsd/director/desired.hpp"
+#include "lvsd/director/health/self_check.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -117,24 +119,30 @@ TEST_F(ClusterStatus, DirectorsWithOneNameAreToldApart) {
 }
 
 TEST_F(ClusterStatus, TheReportSaysWhyThisDirectorCannotTakeOver) {
-    state::Snapshot snapshot;
-    snapshot.routers = routers;
+    model::Config config;
+    Desired desired;
+    desired.config = &config;
+    bool has_ipvs = false;
     peers::Report report;
     const auto not_ready_reason = [&] {
-        sum_up(snapshot);
-        fill_report(report, snapshot);
+        auto facts = own_state_of(desired, {}, has_ipvs, "");
+        facts.routers = routers;
+        fill_report(report, facts);
         return report.not_ready_reason;
     };
     EXPECT_EQ(not_ready_reason(), "");
     EXPECT_THAT(report.roles, ElementsAre(peers::Role{peers::router_id(51, *IpAddress::parse("192.0.2.10")),
                                                       peers::RouterRole::master}));
     EXPECT_EQ(report.masters, 1U);
-    snapshot.services.emplace_back().servers_up = 3;
-    EXPECT_EQ(not_ready_reason(), "IPVS is not available");
-    EXPECT_EQ(report.servers_up, 3U);
-    snapshot.daemon.ipvs.available = true;
+    config.services.emplace_back();
     EXPECT_EQ(not_ready_reason(), "");
-    auto& instance = snapshot.routers[0].instances[0];
+    desired.kernel.value.is_used = true;
+    EXPECT_EQ(not_ready_reason(), "IPVS is not available");
+    has_ipvs = true;
+    EXPECT_EQ(not_ready_reason(), "");
+    desired.trackers.value[kBalancing] = {.good = false, .why = "forwarding is off"};
+    EXPECT_EQ(not_ready_reason(), "forwarding is off");
+    auto& instance = routers[0].instances[0];
     instance.state = state::RouterState::fault;
     instance.reason = "link";
     EXPECT_EQ(not_ready_reason(), "web waits for its link");
@@ -143,8 +151,19 @@ TEST_F(ClusterStatus, TheReportSaysWhyThisDirectorCannotTakeOver) {
     EXPECT_EQ(not_ready_reason(), "web has a fault: uplink");
     instance.held = true;
     EXPECT_EQ(not_ready_reason(), "an operator holds web");
-    snapshot.routers[0].instances.clear();
+    routers[0].instances.clear();
     EXPECT_EQ(not_ready_reason(), "it is starting");
+}
+
+TEST_F(ClusterStatus, TheStatusChangesNothingOnWhichDirectorsAct) {
+    peers::Report report;
+    fill_report(report, OwnState{.routers = routers, .fault = "a fault", .membership = peers::Membership::joined});
+    auto expected = report;
+    expected.servers_up = 3;
+    state::Snapshot snapshot;
+    snapshot.daemon.totals.servers_up = 3;
+    fill_report(report, snapshot);
+    EXPECT_TRUE(report == expected);
 }
 
 TEST(ClusterLinks, AreTheInterfacesOfRoutersAndAddresses) {

@@ -12,7 +12,7 @@
 namespace lvs::director {
 
 Checks::Checks(asio::io_context& loop, const Options& options, const ipvs::Table& table, metrics::Stats& stats,
-               Callbacks callbacks)
+               LoopCallbacks callbacks)
     : loop_(loop),
       options_(options),
       table_(table),
@@ -39,7 +39,7 @@ Checks::Checks(asio::io_context& loop, const Options& options, const ipvs::Table
     workers_.use_runner(&runner_);
 }
 
-void Checks::reconcile(const std::vector<engine::CheckWanted>& checks, const model::Global& global) {
+void Checks::reconcile_checks(const std::vector<engine::CheckWanted>& checks, const model::Global& global) {
     std::vector<checkers::CheckSpec> specs;
     nat_marks_.clear();
     for (const auto& wanted : checks) {
@@ -80,7 +80,7 @@ void Checks::reconcile_trials(const std::vector<engine::CheckWanted>& trials, co
     trials_->configure(specs);
 }
 
-void Checks::resolve(const LookUp& lookup) {
+void Checks::carry_out(const LookUp& lookup) {
     const auto& [name, family, is_srv] = lookup.key;
     const auto* version = family == Family::ipv4 ? "4" : "6";
     const auto task = fmt::format("{}/{}/{}", is_srv ? "srv" : "host", version, name);
@@ -127,7 +127,7 @@ const state::Checker& Checks::measure() {
     return status_.measure(workers_.workers(), workers_.ready(), workers_.pids());
 }
 
-void Checks::stop() {
+void Checks::stop_checks() {
     is_stopped_ = true;
     trials_.reset();
     workers_.stop();

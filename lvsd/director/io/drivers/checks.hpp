@@ -5,36 +5,35 @@
 // Owner: the main loop. Thread: the loop.
 #pragma once
 
-#include <functional>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "checkers/io/client.hpp"
-#include "lvsd/director/desired.hpp"
 #include "lvsd/director/health/named_checks.hpp"
+#include "lvsd/director/io/callbacks.hpp"
 #include "lvsd/director/io/checker_status.hpp"
 #include "lvsd/director/io/drivers/checks_via_service.hpp"
 #include "lvsd/director/io/run.hpp"
+#include "lvsd/director/loop/drivers.hpp"
 #include "lvsd/runner/io/client.hpp"
 
 namespace lvs::director {
 
-class Checks {
+class Checks final : public CheckDrivers {
 public:
-    struct Callbacks {
-        std::function<void(events::Event)> emit;
-        std::function<void(Input)> handle;
-        std::function<void()> on_change;  // a worker has started or was lost
-    };
     // `table`: the kernel's, as last read. It outlives this object.
     Checks(asio::io_context& loop, const Options& options, const ipvs::Table& table, metrics::Stats& stats,
-           Callbacks callbacks);
+           LoopCallbacks callbacks);
 
     // The first check starts the workers.
-    void reconcile(const std::vector<engine::CheckWanted>& checks, const model::Global& global);
-    void reconcile_trials(const std::vector<engine::CheckWanted>& trials, const model::Global& global);
-    void resolve(const LookUp& lookup);
-    void stop();
+    void reconcile_checks(const std::vector<engine::CheckWanted>& checks, const model::Global& global) override;
+    void reconcile_trials(const std::vector<engine::CheckWanted>& trials, const model::Global& global) override;
+    void forget_former_results() override { workers_.forget_former(); }
+    void carry_out(const LookUp& lookup) override;
+    void carry_out(const RunChecks& run) override { workers_.run_now(run.ids); }
+    void stop_checks() override;
 
     [[nodiscard]] bool lacks_workers() const { return status_.is_started() && workers_.ready() == 0; }
     [[nodiscard]] const state::Checker& measure();
@@ -49,7 +48,7 @@ private:
     const Options& options_;
     const ipvs::Table& table_;
     metrics::Stats& stats_;
-    Callbacks callbacks_;
+    LoopCallbacks callbacks_;
     bool is_stopped_ = false;
     // Checks have their own runner, so a hanging check script delays no notify program or tracker. Its process starts
     // with the first script, file or lookup. If that process is lost, running scripts give no result, files are watched

@@ -91,7 +91,7 @@ void KernelDriver::add_readings(Readings& out) const {
     out.daemon.ipvs.last_error = error();
     out.lacks_ipvs = status_.lacks_ipvs();
     out.daemon.ipvs.refused = reconciler_.refused().size();
-    out.daemon.ipvs.available = !status_.has_failed() && reconciler_.is_settled();
+    out.daemon.ipvs.available = is_available();
     out.table = &reconciler_.table();
     out.fast_shares = &fast_shares_;
     out.maglev = &maglev_;

@@ -52,6 +52,7 @@ public:
     [[nodiscard]] bool is_settled() const {
         return reconciler_.is_settled() && source_nat_.is_settled() && client_filter_.is_settled();
     }
+    [[nodiscard]] bool is_available() const { return !status_.has_failed() && reconciler_.is_settled(); }
     // Why the kernel is not as desired. Empty: it is.
     [[nodiscard]] const std::string& error() const {
         return status_.has_failed()           ? status().last_error

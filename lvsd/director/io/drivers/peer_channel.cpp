@@ -78,12 +78,18 @@ std::vector<cluster::Neighbor> PeerChannel::neighbors() const {
     return is_authenticated_ ? neighbors_of(members()) : std::vector<cluster::Neighbor>();
 }
 
+void PeerChannel::set_own_state(OwnState own) {
+    fill_report(report_, own);
+    advert_senders_ = advert_senders(own);
+    routers_ = std::move(own.routers);
+    send_report();
+    driver_.set_routers(std::move(own.senders));
+}
+
 void PeerChannel::show(const state::Snapshot& snapshot, std::int64_t wall_offset_ns) {
     if (!driver_.is_running()) return;
-    routers_ = snapshot.routers;
     fill_report(report_, snapshot);
     report_.config_time = config_since_.time_since_epoch() + Duration(wall_offset_ns);
-    advert_senders_ = advert_senders(snapshot);
     send_report();
 }
 

@@ -29,7 +29,9 @@ public:
     void follow(const ClusterSettings& cluster);
     [[nodiscard]] std::uint64_t id() const { return hash_of(place_ + hostname_); }
     [[nodiscard]] std::vector<cluster::Neighbor> neighbors() const;
-    void show(const state::Snapshot& snapshot, std::int64_t wall_offset_ns);  // to the others
+    [[nodiscard]] bool is_running() const { return driver_.is_running(); }
+    void set_own_state(OwnState own);                                         // only while it runs
+    void show(const state::Snapshot& snapshot, std::int64_t wall_offset_ns);  // for the screens of the others
     [[nodiscard]] state::Cluster status(std::int64_t wall_offset_ns) const;
     [[nodiscard]] state::Problems problems() const;
     // Gives `bulk_sync` the reports of the other directors, and sends them its request or answer.
@@ -42,7 +44,6 @@ public:
     void set_spot_check(const peers::SpotCheck& spot_check);  // sends it to the others
     void set_choices(std::vector<peers::Choice> choices) { driver_.set_choices(std::move(choices)); }  // likewise
     [[nodiscard]] RemoteChoices choices() const;
-    void set_routers(std::vector<peers::OwnRouter> routers) { driver_.set_routers(std::move(routers)); }
     [[nodiscard]] const std::vector<model::AdvertMember>& advert_members() const {
         return driver_.channel().advert_members();
     }
@@ -62,8 +63,8 @@ private:
     Time started_{}, config_since_{};
     Duration restart_lease_{};
     peers::Report report_;
-    std::vector<state::Router> routers_;     // as last shown
-    std::vector<IpAddress> advert_senders_;  // by VRRP, as last shown
+    std::vector<state::Router> routers_;     // as last reported
+    std::vector<IpAddress> advert_senders_;  // by VRRP, as last reported
     peers::Settings settings_;
     std::uint64_t digest_ = 0;
     peers::Driver driver_;

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/io/address_io.hpp"
+
+#include <fmt/core.h>
+
+#include "lvsd/director/status/event_of.hpp"
+#include "lvsd/runtime/route.hpp"
+
+namespace lvs::director {
+
+AddressIo::AddressIo(asio::io_context& loop, const Options& options, warden::HandoffStore& store,
+                     const LoopCallbacks& callbacks)
+    : store_(store),
+      callbacks_(callbacks),
+      routers_(loop, options.runner_path,
+               {.on_event = callbacks.handle,
+                .on_events_lost = [this](std::uint64_t count) { on_events_lost(count); },
+                .on_tracker = [this](const auto& tracker,
+                                     const auto& result) { callbacks_.emit(event_of(tracker, result)); },
+                .on_change = callbacks.on_change}),
+      conflicts_(loop, callbacks.emit, [this](const std::string& router) { routers_.send_garp(router); }),
+      exports_(loop, callbacks.emit) {}
+
+Result<void> AddressIo::start(const model::Config& config) {
+    if (store_.is_pending()) return {};
+    if (!config.routers.empty()) return routers_.start(store_.roles());
+    (void)vrrp::clear_leftovers();  // from an earlier lvsd; does nothing while another lvsd runs
+    return {};
+}
+
+void AddressIo::configure_addresses(const model::Config& config) {
+    unassigned_.configure(config);
+    conflicts_.configure(config);
+}
+
+void AddressIo::reconcile_routers(const DesiredRouters& desired, const TrackerResults& results) {
+    const bool needs_start = !desired.config.routers.empty() && !routers_run();
+    applied_ = needs_start ? routers_.start(store_.roles()) : Result<void>();
+    if (applied_) applied_ = routers_.reconcile(desired, results);
+    if (!applied_) callbacks_.emit(router_problem(applied_.error()));
+}
+
+std::optional<vrrp::Snapshot> AddressIo::read_routers() const {
+    if (!routers_run()) return std::nullopt;
+    return routers_.service()->snapshot();
+}
+
+void AddressIo::read_roles() {
+    const auto found = read_routers();
+    if (!found) return;
+    for (const auto& router : found->routers)
+        callbacks_.handle(RoleRead{router.name, router.family, router.state == vrrp::State::master});
+}
+
+void AddressIo::on_events_lost(std::uint64_t count) {
+    callbacks_.emit(router_problem({std::make_error_code(std::errc::no_buffer_space),
+                                    fmt::format("{} events were lost, reading who is master", count)}));
+    read_roles();
+}
+
+void AddressIo::detach_addresses() {
+    routers_.detach();
+    exports_.stop();
+}
+
+void AddressIo::poll() {
+    if (unassigned_.poll(is_local_address)) callbacks_.on_change();
+}
+
+void AddressIo::add_problems(state::Problems& out) const {
+    using state::Cause;
+    if (!applied_) out.push_back({Cause::routers_not_running, to_string(applied_.error())});
+    add_error(out, Cause::tracker_script, routers_.script_failure());
+    add_error(out, Cause::address_conflict, conflicts_.failure());
+    add_error(out, Cause::announce, exports_.failure());
+}
+
+void AddressIo::add_readings(Readings& out) const {
+    out.export_failure = exports_.failure();
+    out.unassigned_address = &unassigned_;
+    for (const auto& [tracker, result] : routers_.results())
+        out.faults.emplace(tracker, result.why);
+}
+
+}  // namespace lvs::director

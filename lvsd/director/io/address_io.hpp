@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The drivers that bring clients to this director: the virtual routers and the announced routes. They also find addresses that
+// another host uses, or that no interface has.
+//
+// Owner: the main loop. Thread: the loop.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "lvsd/director/io/callbacks.hpp"
+#include "lvsd/director/io/drivers/conflict_detector.hpp"
+#include "lvsd/director/io/drivers/exports.hpp"
+#include "lvsd/director/io/drivers/routers.hpp"
+#include "lvsd/director/io/run.hpp"
+#include "lvsd/director/loop/drivers.hpp"
+#include "lvsd/director/status/snapshot.hpp"
+#include "lvsd/warden/io/handoff.hpp"
+
+namespace lvs::director {
+
+class AddressIo final : public AddressDrivers {
+public:
+    // `store` has the roles, and outlives this object.
+    AddressIo(asio::io_context& loop, const Options& options, warden::HandoffStore& store,
+              const LoopCallbacks& callbacks);
+    // Starts the VRRP thread without routers, unless the former warden still runs them.
+    [[nodiscard]] Result<void> start(const model::Config& config);
+
+    void configure_addresses(const model::Config& config) override;
+    void reconcile_routers(const DesiredRouters& desired, const TrackerResults& results) override;
+    void set_tracker_results(const DesiredRouters& desired, const TrackerResults& results) override {
+        routers_.set_results(desired, results);
+    }
+    void set_masters(const std::set<std::string>& masters) override { conflicts_.set_masters(masters); }
+    void set_advert_members(const std::vector<model::AdvertMember>& members) override { routers_.set_members(members); }
+    void read_roles() override;
+    void reconcile_exports(const announce::Exports& exports, Duration repair_interval) override {
+        exports_.reconcile(exports, repair_interval);
+    }
+    void carry_out(const Steer& steer) override { routers_.steer(steer); }
+    void carry_out(const SendGarp& garp) override { routers_.send_garp(garp.router); }
+    void detach_addresses() override;
+    void stop_routers() override { routers_.stop(); }
+
+    void poll();  // call it every second
+    void repair_exports() { exports_.repair(); }
+    void detect_module(Duration lease) { routers_.detect_module(lease); }
+    void close() { conflicts_.stop(); }
+    [[nodiscard]] bool routers_run() const { return routers_.service() != nullptr; }
+    [[nodiscard]] std::optional<vrrp::Snapshot> read_routers()
+        const;  // waits for the VRRP thread; absent: there is none
+    void add_problems(state::Problems& out) const;
+    void add_readings(Readings& out) const;
+
+private:
+    void on_events_lost(std::uint64_t count);
+
+    warden::HandoffStore& store_;
+    LoopCallbacks callbacks_;
+    Routers routers_;
+    Result<void> applied_;  // the last reconcile_routers()
+    ConflictDetector conflicts_;
+    ExportDriver exports_;
+    preflight::UnassignedAddresses unassigned_;
+};
+
+}  // namespace lvs::director

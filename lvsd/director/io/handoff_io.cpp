@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/io/handoff_io.hpp"
+
+#include <utility>
+
+#include "lvsd/base/messages.hpp"
+#include "lvsd/runtime/fd_link.hpp"
+
+namespace lvs::director {
+
+HandoffIo::HandoffIo(asio::io_context& loop, const Options& options, const proxy::ProxyManager& manager,
+                     const LoopCallbacks& callbacks, std::function<void()> on_lapse)
+    : proxy_(manager),
+      emit_(callbacks.emit),
+      file_(loop, options.state_dir, options.socket_path, callbacks.handle),
+      warden_(loop, {.emit = callbacks.emit, .on_lapse = std::move(on_lapse), .on_ready = callbacks.on_change}) {}
+
+Recovered HandoffIo::read_former() {
+    Copies copies;
+    copies.warden = store_.take_state();
+    return file_.recover_with(std::move(copies));
+}
+
+void HandoffIo::write_handoff(const Handoff& handoff, bool allows_spare) {
+    text_ = file_.print(handoff);
+    file_.write({handoff.serial, *text_, allows_spare});
+}
+
+void HandoffIo::give_handoff(const Handoff& handoff, const model::Config& config) {
+    if (!text_) text_ = file_.print(handoff);
+    auto descriptors = store_.make_handoff(config, proxy_.listeners(), *text_);
+    if (!descriptors) {
+        failure_ = state::Problem{state::Cause::warden, "cannot " + to_string(descriptors.error())};
+        emit_(events::daemon_event(ev::start, Level::warning,
+                                   failure_->detail + ", so a restart of lvsd will move the addresses"));
+        return warden_.set_handoff({});
+    }
+    failure_.reset();
+    if (!proxy_.listeners().empty() && proxy_.memory()) descriptors->push_back(copy_of(proxy_.memory()));
+    warden_.set_handoff(*std::move(descriptors));
+}
+
+void HandoffIo::add_problems(state::Problems& out) const {
+    add_error(out, state::Cause::announce, warden_.claim_failure());
+    add_error(out, state::Cause::warden, warden_.failure());
+    if (failure_) out.push_back(*failure_);
+}
+
+}  // namespace lvs::director

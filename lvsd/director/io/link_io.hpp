@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The drivers of the cluster link and of the replication link.
+//
+// Owner: the main loop. Thread: the loop.
+#pragma once
+
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "lvsd/cluster/io/link_client.hpp"
+#include "lvsd/director/io/callbacks.hpp"
+#include "lvsd/director/io/drivers/peer_channel.hpp"
+#include "lvsd/director/io/run.hpp"
+#include "lvsd/director/loop/drivers.hpp"
+
+namespace lvs::director {
+
+class LinkIo final : public LinkDrivers {
+public:
+    LinkIo(asio::io_context& loop, const Options& options, const LoopCallbacks& callbacks,
+           std::function<OwnState()> read_own);
+
+    void configure_links(const Desired& desired) override;
+    void reconcile_links(const ClusterSettings& settings) override;
+    void set_choices(const std::vector<peers::Choice>& choices) override { channel_.set_choices(choices); }
+    [[nodiscard]] const std::vector<model::AdvertMember>& advert_members() const override {
+        return channel_.advert_members();
+    }
+    void carry_out(cluster::LinkCommand& command) override { replication_.carry_out(std::move(command)); }
+    void stop_links(bool is_final) override;
+
+    void report_soon();                           // the OwnState may have changed; a burst of calls reads it once
+    [[nodiscard]] bool has_other_member() const;  // as in Observed
+    void add_problems(state::Problems& out) const;
+    [[nodiscard]] PeerChannel& channel() { return channel_; }
+
+private:
+    std::function<OwnState()> read_own_;
+    PeerChannel channel_;
+    cluster::LinkClient replication_;
+    cluster::LinkSettings settings_{};  // as `replication_` has them
+    asio::steady_timer timer_;
+    bool is_report_planned_ = false;
+};
+
+}  // namespace lvs::director

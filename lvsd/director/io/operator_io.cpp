@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/io/operator_io.hpp"
+
+#include <memory>
+
+#include "lvsd/base/log.hpp"
+#include "lvsd/base/messages.hpp"
+#include "lvsd/director/io/wall_time.hpp"
+#include "lvsd/preflight/io/host_facts.hpp"
+
+namespace lvs::director {
+
+OperatorIo::OperatorIo(asio::io_context& loop, const Options& options, metrics::Stats& stats,
+                       StatusPublisher& publisher, const LoopCallbacks& callbacks, Refresh refresh)
+    : loop_(loop),
+      stats_(stats),
+      publisher_(publisher),
+      callbacks_(callbacks),
+      refresh_(std::move(refresh)),
+      watchdog_(loop, manager_, stats.loop_delay),
+      backlog_(loop, [this](events::Event event, Time when) { emit(std::move(event), when); }),
+      notifier_(loop, options.runner_path, stats.notify, callbacks.emit),
+      metrics_(loop, [this](metrics::Format format) { return scrape(format); }) {}
+
+Result<void> OperatorIo::listen(const std::string& socket_path) {
+    bus_.emplace(loop_);
+    bus_->on_call(refresh_);
+    bus_->show_events(stream_);
+    bus_->on_command(
+        [this](const dbus::Command& command, dbus::Reply reply) { on_command(command, std::move(reply)); });
+    return bus_->listen(socket_path);
+}
+
+void OperatorIo::start() {
+    watchdog_.start();
+    bus_->use_system_bus();
+}
+
+void OperatorIo::close() {
+    notifier_.stop();
+    watchdog_.stop();
+    metrics_.stop();
+    bus_->stop();
+}
+
+// A metrics address that cannot be bound does not fail the reload, because no client traffic depends on it.
+void OperatorIo::configure_outputs(const model::Config& config) {
+    metrics_failure_.reset();
+    if (const auto listening = metrics_.listen(config.metrics.listen); !listening) {
+        metrics_failure_ = state::Problem{state::Cause::metrics, to_string(listening.error())};
+        callbacks_.emit(events::daemon_event(ev::metrics_failed, Level::error, metrics_failure_->detail));
+    }
+    notifier_.configure(config);
+}
+
+void OperatorIo::add_problems(state::Problems& out) const {
+    add_error(out, state::Cause::notify, notifier_.failure());
+    if (metrics_failure_) out.push_back(*metrics_failure_);
+}
+
+// ---- callers ----------------------------------------------------------------------------------------------
+
+void OperatorIo::on_command(const dbus::Command& command, dbus::Reply reply) {
+    const RequestId id{++requests_};
+    callers_.emplace(id, std::move(reply));
+    const bool needs_addresses = std::holds_alternative<dbus::ClusterInit>(command);
+    callbacks_.handle(
+        Request{id, command, needs_addresses ? preflight::read_addresses() : cluster::InterfaceAddresses()});
+}
+
+void OperatorIo::carry_out(const Reply& reply) {
+    publisher_.expire();  // the caller's next request gets a new snapshot
+    callers_.extract(reply.id).mapped()(reply.answer);
+}
+
+metrics::Exposition OperatorIo::scrape(metrics::Format format) {
+    refresh_(false);
+    ++stats_.scrapes;
+    const auto& shown = publisher_.shown();
+    return metrics::Exposition(shown ? shown : std::make_shared<const state::Snapshot>(), stats_, format);
+}
+
+// ---- events -----------------------------------------------------------------------------------------------
+
+void OperatorIo::emit(events::Event event, Time when) {
+    event.time = state::WallTime(Duration(wall_clock_ns_of(when)));
+    const auto& told = stream_.append(std::move(event));
+    ++stats_.events[told.name()];
+    log(told.level, *told.id, told.log_message.empty() ? told.message : told.log_message, events::log_fields(told));
+    bus_->on_event();
+    notifier_.on_event(told);
+    callbacks_.on_change();
+}
+
+void OperatorIo::carry_out(const LogWarning& line) {
+    log(Level::warning, ev::reload, to_string(line.warning));
+}
+
+void OperatorIo::await_notify_programs() {
+    if (!notifier_.is_idle()) notifier_.when_idle(callbacks_.on_change);
+}
+
+// ---- the service manager ----------------------------------------------------------------------------------
+
+void OperatorIo::on_ready() {
+    manager_.ready("Running");
+    status_line_.clear();
+    callbacks_.on_change();
+}
+
+void OperatorIo::on_stopping() {
+    manager_.stopping();
+    publisher_.stop();
+}
+
+void OperatorIo::set_status_line(std::string line) {
+    if (line == status_line_) return;
+    status_line_ = std::move(line);
+    manager_.status(status_line_);
+}
+
+}  // namespace lvs::director

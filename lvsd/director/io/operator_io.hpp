@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The drivers that face the operator: D-Bus, events with their log and notify programs, metrics, and the service manager.
+//
+// Owner: the main loop. Thread: the loop.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "lvsd/dbus/io/dbus.hpp"
+#include "lvsd/director/io/callbacks.hpp"
+#include "lvsd/director/io/change_backlog.hpp"
+#include "lvsd/director/io/drivers/notifier.hpp"
+#include "lvsd/director/io/run.hpp"
+#include "lvsd/director/io/status_publisher.hpp"
+#include "lvsd/director/io/watchdog.hpp"
+#include "lvsd/director/loop/drivers.hpp"
+#include "lvsd/metrics/io/server.hpp"
+#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/state/problems.hpp"
+
+namespace lvs::director {
+
+class OperatorIo final : public OperatorDrivers {
+public:
+    // A caller is about to read the status. `is_screen`: as in dbus::BusServer::on_call().
+    using Refresh = std::function<void(bool is_screen)>;
+    OperatorIo(asio::io_context& loop, const Options& options, metrics::Stats& stats, StatusPublisher& publisher,
+               const LoopCallbacks& callbacks, Refresh refresh);
+    [[nodiscard]] Result<void> listen(const std::string& socket_path);  // fails if another lvsd does
+    void start();                                                       // the watchdog and the system bus
+    void close();
+
+    void configure_outputs(const model::Config& config) override;
+    void on_reloading() override { manager_.reloading(); }
+    void on_ready() override;
+    void on_stopping() override;
+    void carry_out(Emit& one) override { emit(std::move(one.event), one.when); }
+    void carry_out(const EmitChanges& many) override { backlog_.add(monotonic_now(), many.changes); }
+    void carry_out(const LogWarning& line) override;
+    void carry_out(const Reply& reply) override;
+    void flush_events() override { backlog_.emit_all(); }
+    void await_notify_programs() override;
+
+    void emit(events::Event event, Time when);  // every event passes through here
+    void show(StatusPublisher::Snapshot snapshot) { bus_->update(std::move(snapshot)); }
+    void set_status_line(std::string line);
+    [[nodiscard]] bool has_callers() const { return !callers_.empty(); }
+    [[nodiscard]] bool is_notifier_idle() const { return notifier_.is_idle(); }
+    void add_problems(state::Problems& out) const;
+
+private:
+    void on_command(const dbus::Command& command, dbus::Reply reply);
+    [[nodiscard]] metrics::Exposition scrape(metrics::Format format);
+
+    asio::io_context& loop_;
+    metrics::Stats& stats_;
+    StatusPublisher& publisher_;
+    LoopCallbacks callbacks_;
+    Refresh refresh_;
+    ServiceManager manager_;
+    std::string status_line_;  // as last sent to the service manager
+    Watchdog watchdog_;
+    std::map<RequestId, dbus::Reply> callers_;
+    std::uint64_t requests_ = 0;
+    events::Stream stream_;
+    ChangeBacklog backlog_;
+    std::optional<dbus::BusServer> bus_;
+    Notifier notifier_;
+    metrics::Server metrics_;
+    std::optional<state::Problem> metrics_failure_;
+};
+
+}  // namespace lvs::director

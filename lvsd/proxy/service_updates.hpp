@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Both ends of the commands that bring services to the workers (wire.hpp). lvsd remembers the services that it has sent, and
+// sends only the differences. A worker applies them. Pure.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "lvsd/proxy/service.hpp"
+#include "lvsd/proxy/slot_table.hpp"
+
+namespace lvs::proxy {
+
+[[nodiscard]] bool needs_listeners(const Service& service);
+
+class SentServices {
+public:
+    struct Entry {
+        std::uint32_t id = 0;
+        Mode mode = Mode::http;
+        std::vector<Endpoint> addresses;  // the addresses that have a listening socket
+        std::optional<wire::Put> put;     // as the workers have it, but without `tls`; absent: its clients wait
+        wire::Tls tls;
+    };
+    struct Message {
+        wire::Command command;
+        std::vector<Endpoint> sockets{};  // it carries the listening sockets of these addresses
+    };
+    using Messages = std::vector<Message>;  // for each worker, in order
+
+    // Takes the complete list of services, with their slots. `listening`: the addresses that have a socket.
+    [[nodiscard]] Messages configure(std::vector<Service> services, const std::set<Endpoint>& listening);
+    // `service` is one of the latest configure(), with other weights in `pools`. The work does not depend on its other pools.
+    [[nodiscard]] Messages update_pools(const Service& service, const std::set<std::size_t>& pools,
+                                        const SlotTable& slots);
+    [[nodiscard]] Messages for_new_worker() const;
+    [[nodiscard]] const std::map<std::string, Entry>& by_name() const { return entries_; }
+
+private:
+    void follow_renames(const std::vector<Service>& services);
+    static void update(Entry& known, Service service, Messages& out);
+
+    std::map<std::string, Entry> entries_;
+    std::uint32_t next_id_ = 1;
+};
+
+// The worker's end. The first one moves from `put`, but leaves `tls` and `late` to the caller.
+struct ServiceState;
+void update_service(ServiceState& service, wire::Put& put);
+void update_service(ServiceState& service, const wire::SetServers& servers);
+
+}  // namespace lvs::proxy

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvsd-proxy with one worker. The commands, their bytes, the slots and the Balancer are real; the sockets are not.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "lvsd/director/loop/drivers.hpp"
+#include "lvsd/proxy/balancer.hpp"
+#include "lvsd/proxy/service_updates.hpp"
+
+namespace lvs::sim {
+
+class World;
+struct Host;
+
+class Proxy final : public director::ProxyDrivers {
+public:
+    Proxy(World& world, Host& host) : world_(world), host_(host) {}
+
+    bool reconcile_proxy(const std::vector<proxy::Service>& desired) override;
+    bool lacks_listener() const override { return false; }
+    void update_pools(const std::vector<proxy::Service>& desired, const proxy::PoolChanges& changes) override;
+    void set_ticket_secrets(const std::vector<std::string>&) override {}
+    void reconcile_acme(const director::AcmeJob*) override {}
+    void carry_out(const director::KillOrphanedProxies&) override {}
+    void detach_proxy() override { is_detached_ = true; }
+    void stop_proxy() override;
+    void kill_former_proxies() override;
+
+    struct Outcome {
+        bool is_accepted = false;  // the worker has the listening socket
+        bool is_queued = false;
+        std::optional<Endpoint> server{};  // it has got the request
+    };
+    // A new client sends one request, and leaves.
+    [[nodiscard]] Outcome request(const Endpoint& address, const std::string& path);
+    [[nodiscard]] bool listens_on(const Endpoint& address) const { return listening_.contains(address); }
+    [[nodiscard]] std::uint64_t count(const std::string& service, std::uint64_t server) const;
+    using Services = std::map<std::uint32_t, std::shared_ptr<proxy::ServiceState>>;  // by id
+    [[nodiscard]] const Services& services() const { return services_; }
+
+private:
+    void deliver(const proxy::SentServices::Messages& messages);
+    std::optional<Endpoint> serve_connections();
+
+    World& world_;
+    Host& host_;
+    bool is_detached_ = false;
+    std::uint32_t clients_ = 0;
+    // lvsd's end.
+    std::optional<proxy::SlotTable> slots_;
+    std::set<Endpoint> listening_;
+    proxy::SentServices sent_;
+    // The worker.
+    Services services_;
+    std::optional<proxy::Balancer> balancer_;
+};
+
+}  // namespace lvs::sim
