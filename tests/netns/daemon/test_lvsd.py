@@ -63,6 +63,7 @@ def test_twenty_kills_at_ten_milliseconds(cluster, pair):
     settled(first, second)
     probe = cluster["c1"].start("probe", ["lab-load", "udp", "--to", f"{VIP}:9000", "--interval", "1ms"])
     wait_for(lambda: cluster["c1"].run(["ping", "-c1", "-W1", VIP], check=False).returncode == 0, 10, "the VIP answers")
+    wait_for(lambda: re.search(r'"received": [1-9]', probe.output()), 10, "the probe has an answer; only then it reports gaps")
     gaps = []
     for _ in range(20):
         told = probe.output().count("gap_ms")
