@@ -3,7 +3,8 @@
 lvs_library(lvs_proxy_router http/forwarded.cpp http/message.cpp route_table.cpp variables.cpp)  # lvsctl trace needs only this
 target_link_libraries(lvs_proxy_router PUBLIC lvs_model lvs_regex)
 lvs_library(lvs_proxy access_log.cpp balancer.cpp balancer_overload.cpp balancer_servers.cpp client_hello.cpp http/http1_codec.cpp http/http1_parser.cpp
-    http/http2_codec.cpp client_limits.cpp pool.cpp http/stream.cpp http/stream_route.cpp http/tunnel_codec.cpp late_binding.cpp proxy_protocol.cpp scheduler.cpp
+    http/http2_codec.cpp client_limits.cpp pool.cpp http/request.cpp http/response.cpp http/router.cpp http/stream.cpp
+    http/tunnel_codec.cpp late_binding.cpp proxy_protocol.cpp scheduler.cpp
     service_config.cpp service_updates.cpp slot_table.cpp stats.cpp wire.cpp)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 find_package(Boost 1.81 CONFIG REQUIRED)

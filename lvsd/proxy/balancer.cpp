@@ -65,12 +65,6 @@ bool has_room(const Exchange& exchange, const Connection* to) {
     return to->codec->has_room(to->is_client ? exchange.stream.client().id : exchange.server_stream);
 }
 
-// A client of plain TCP may close after its last byte, and still expect that it arrives.
-bool waits_in_vain(const Connection& client) {
-    const auto* only = only_stream(client);
-    return only != nullptr && only->queued && only->lacks_room && !only->client.is_tcp();
-}
-
 std::size_t size_of(const http::Message& message) {
     if (const auto* head = http::head_of(message)) return head->fields.bytes();
     const auto* data = std::get_if<http::Data>(&message);
@@ -253,8 +247,9 @@ void Balancer::wake(Connection& connection) {
 
 void Balancer::advance(Connection& connection) {
     if (connection.forced != Ending::none) return;
-    if (connection.has_hung_up && waits_in_vain(connection) && connection.output().is_empty())
-        return lose(connection, {});
+    if (connection.has_hung_up)
+        if (auto* only = only_stream(connection); only != nullptr && only->delay != Exchange::Delay::none)
+            on_abandoned(*only);
     if (!connection.unread.empty() || connection.has_input_ended || connection.codec->is_multiplexed()) {
         connection.codec->flush();
         decode_unread(connection);
@@ -266,7 +261,7 @@ bool Balancer::wants_input(Connection& connection) {
     if (connection.forced != Ending::none || connection.has_input_ended || !connection.unread.empty()) return false;
     auto* exchange = only_stream(connection);
     if (exchange == nullptr) return connection.codec->wants_input();
-    if (connection.is_client && !exchange->stream.expects_request()) return true;
+    if (connection.is_client && !exchange->stream.request().expects_data()) return true;
     // The end of a reused connection should be seen before the request is written.
     if (!connection.is_client && exchange->server->was_idle) return true;
     auto* to = other_side(*exchange, connection);
@@ -346,7 +341,7 @@ void Balancer::on_event(ClientConnection& client, http::Event&& event) {
         renew_config(client);
         found = client.streams
                     .try_emplace(event.stream, client, client.config, client.origin, *memory_,
-                                 Stream::Side{client.codec.get(), event.stream},
+                                 http::Channel{client.codec.get(), event.stream},
                                  Stream::Start{now_, is_first, ++last_request_})
                     .first;
         if (is_multiplexed) ++streams_;
@@ -385,7 +380,7 @@ void Balancer::on_event(ServerConnection& server, http::Event&& event) {
 void Balancer::update(Exchange& exchange) {
     auto& stream = exchange.stream;
     if (exchange.server != nullptr && stream.server().codec == nullptr) detach(exchange);
-    if (stream.needs_server() && !exchange.queued && !serve(exchange)) enqueue(exchange);
+    if (stream.needs_server() && !exchange.queued && !serve(exchange, now_)) enqueue(exchange);
     if (exchange.server != nullptr) wake(*exchange.server);
     wake(exchange.client);
     if (stream.is_over()) return finish(exchange);
@@ -416,6 +411,7 @@ void Balancer::update(Connection& connection) {
 void Balancer::finish(Exchange& exchange) {
     auto& client = exchange.client;
     if (exchange.server != nullptr) detach(exchange);
+    if (exchange.delay == Exchange::Delay::limited) count_loss(exchange);
     if (exchange.queued) {
         ++queue_counts(exchange).responses[exchange.stream.access().status == 0 ? kAbandoned : kRejected];
         dequeue(exchange);
@@ -439,12 +435,12 @@ void Balancer::record(const Exchange& exchange) {
     const bool is_on = client.config->settings.access_log != AccessLog::off;
     const bool is_own_error = access.status >= 502 && access.status <= 504 && !access.reason.empty();
     if (!is_on && !is_own_error) return;
-    auto& out = records_.emplace_back(client.service, client.config, stream.client_text(), access).access;
-    out.method = stream.request().method;
-    out.host = stream.request().host;
-    const auto target = stream.written_target();
+    auto& out = records_.emplace_back(client.service, client.config, stream.request().sender().text(), access).access;
+    out.method = stream.request().head().method;
+    out.host = stream.request().head().host;
+    const auto target = stream.request().written_target();
     out.target = is_on ? target : target.substr(0, target.find('?'));  // a query can hold secrets
-    if (access.route != 0 && stream.route().has_request_id) out.id = request_id(stream.number());
+    if (access.route != 0 && stream.route().has_request_id) out.id = request_id(stream.request().number());
     if (client.is_tcp() || client.listener != client.local) out.to = to_string(client.origin.destination);
 }
 
@@ -516,7 +512,7 @@ void Balancer::on_second(ClientConnection& client) {
     for (auto* exchange : streams_of(client)) {
         count(*exchange);
         if (exchange->server != nullptr && exchange->server->is_open)
-            exchange->stream.pool().scheduler().renew(*memory_, now_, exchange->stream.client_address(),
+            exchange->stream.pool().scheduler().renew(*memory_, now_, exchange->stream.request().sender().address(),
                                                       exchange->slots.widest());
         exchange->stream.on_time(now_);
         if (exchange->stream.is_over()) update(*exchange);

@@ -11,7 +11,8 @@
 // connections again. An HTTP/2 server gets as many streams on one connection as it allows.
 //
 // Overload. A request waits in the queue of its pool if the servers are at their limit, or if it needs a file from lvsd.
-// It is dropped if its client closes meanwhile. A service gets a new descriptor only while it has less than a multiple of
+// It is dropped if its client closes meanwhile. The oldest request is served first, and in an overload the newest (overload.hpp).
+// A service gets a new descriptor only while it has less than a multiple of
 // the free ones (Choudhury and Hahne, "Dynamic queue length thresholds"), so some are always left for the others.
 //
 // Flow control. A side is read only while the other side has room. Streams that wait for room get it in turn.
@@ -124,13 +125,17 @@ private:
     void enqueue(Exchange& exchange);
     static void dequeue(Exchange& exchange);
     static Counts& queue_counts(const Exchange& exchange);
+    void reject(Exchange& exchange, std::string_view reason);
+    void expire(Pool& pool);
+    void count_loss(Exchange& exchange);
+    void on_abandoned(Exchange& exchange);
     [[nodiscard]] bool has_descriptor(const ServiceState& service, std::size_t factor) const;
     [[nodiscard]] bool may_connect(Exchange& exchange);
 
     // balancer_servers.cpp
-    [[nodiscard]] bool serve(Exchange& exchange);
+    [[nodiscard]] bool serve(Exchange& exchange, Time rank);  // `rank` is as in Limits
     [[nodiscard]] const Member* pinned_server(const Exchange& exchange, Scheduler::Avoided avoided) const;
-    [[nodiscard]] bool take_place(const Exchange& exchange, const Member& server);
+    [[nodiscard]] bool take_place(const Exchange& exchange, const Member& server, Time rank);
     [[nodiscard]] ServerConnection* connection_for(Exchange& exchange, const Member& member);
     [[nodiscard]] ServerConnection* connect(Exchange& exchange, const Member& member, ServerList* home);
     void attach(Exchange& exchange, ServerConnection& server);

@@ -12,6 +12,37 @@ namespace {
 // A service may have so many times the free descriptors. Its last clients still get servers.
 constexpr std::size_t kShareToAccept = 8, kShareToConnect = 16;
 constexpr Duration kLeastIdle = std::chrono::seconds(1);  // a younger connection is likely to get a request
+constexpr Duration kLeastPatience =
+    std::chrono::milliseconds(100);  // a client that closes earlier has not given up waiting
+constexpr Duration kFreshRequest = std::chrono::seconds(1);
+
+// The next request of a queue.
+struct Candidate {
+    Exchange* exchange;
+    bool is_overloaded;
+    Time rank;                                                                                 // as in Limits
+    friend bool operator<(const Candidate& a, const Candidate& b) { return a.rank > b.rank; }  // the greatest is next
+};
+
+// Queues of several pools and workers can share a server. Normally the oldest request of all comes first. In an overload
+// the queues with a fresh request take turns, so a quiet one gets its share. The other requests follow, the newest first.
+Candidate candidate_of(Exchange* exchange, bool is_overloaded, Time now) {
+    const auto& waiting = *exchange->queued;
+    if (!is_overloaded) return {exchange, false, waiting.since};
+    if (now - waiting.since < kFreshRequest) return {exchange, true, waiting.pool->last_turn};
+    return {exchange, true, Time::max() - waiting.since.time_since_epoch()};
+}
+
+// The request that its queue serves after this one; null: none.
+Exchange* follower_of(const Candidate& candidate) {
+    const auto& [since, pool, place] = *candidate.exchange->queued;
+    if (candidate.is_overloaded) return place == pool->queue.begin() ? nullptr : *std::prev(place);
+    return std::next(place) == pool->queue.end() ? nullptr : *std::next(place);
+}
+
+bool needs_file(const Exchange& exchange) {
+    return std::holds_alternative<model::Webroot>(exchange.stream.route().action);
+}
 
 bool is_between_requests(const ClientConnection& client) {
     return client.config->mode == Mode::http && client.last_stream != 0 && client.streams.empty() &&
@@ -24,54 +55,98 @@ bool is_between_requests(const ClientConnection& client) {
 // ---- queues -------------------------------------------------------------------------------------------------
 
 Counts& Balancer::queue_counts(const Exchange& exchange) {
-    return exchange.client.service->counts[exchange.stream.pool().config().part];
+    const auto& pool = exchange.queued ? *exchange.queued->pool : exchange.stream.pool();
+    return exchange.client.service->counts[pool.config().part];
 }
 
 // All requests for a new HTTP/2 server wait for its settings, however many they are.
 void Balancer::enqueue(Exchange& exchange) {
     const auto& pool = exchange.stream.route().pool;
-    const bool awaits_settings = !exchange.lacks_room && exchange.stream.file().empty();
-    if (pool->queue.size() >= Pool::kMaxQueue && !awaits_settings) {
-        ++queue_counts(exchange).responses[kRejected];
-        return exchange.stream.on_no_server("the queue is full");
+    const bool awaits_settings = exchange.delay == Exchange::Delay::none && !needs_file(exchange);
+    if (pool->queue.size() >= Pool::kMaxQueue && !awaits_settings) return reject(exchange, "the queue is full");
+    if (pool->queue.empty()) {
+        pool->last_turn = now_;
+        if (std::ranges::find(waiting_, pool) == waiting_.end()) waiting_.push_back(pool);
     }
-    if (pool->queue.empty() && std::ranges::find(waiting_, pool) == waiting_.end()) waiting_.push_back(pool);
     exchange.queued = Waiting{now_, pool.get(), pool->queue.insert(pool->queue.end(), &exchange)};
     ++queue_counts(exchange).flow.opened;
 }
 
 void Balancer::dequeue(Exchange& exchange) {
+    ++queue_counts(exchange).flow.closed;
     exchange.queued->pool->queue.erase(exchange.queued->place);
     exchange.queued.reset();
-    ++queue_counts(exchange).flow.closed;
 }
 
-// Pools can share a server, so the oldest request of all queues comes first. A full pool costs only one attempt.
+void Balancer::reject(Exchange& exchange, std::string_view reason) {
+    ++queue_counts(exchange).responses[kRejected];
+    if (exchange.delay == Exchange::Delay::limited) exchange.stream.pool().overload(*memory_).on_lost(now_);
+    exchange.delay = Exchange::Delay::counted;
+    if (exchange.queued) dequeue(exchange);
+    exchange.stream.on_no_server(reason);
+}
+
+// Rejects the requests that may wait no longer.
+void Balancer::expire(Pool& pool) {
+    while (!pool.queue.empty()) {
+        auto& oldest = *pool.queue.front();
+        if (pool.state() == Pool::State::orphaned && oldest.delay != Exchange::Delay::none)
+            reject(oldest, "a reload has removed the service");
+        else if (now_ - oldest.queued->since >= pool.config().queue_timeout)
+            reject(oldest, "no server had room within queue_timeout");
+        else
+            return;
+        update(oldest);
+    }
+}
+
+// A delayed request or its client has ended. That is a loss if no response has begun, even if a server works on it.
+void Balancer::count_loss(Exchange& exchange) {
+    const auto& access = exchange.stream.access();
+    const bool has_response = !exchange.queued && (access.status != 0 || access.bytes != 0);
+    if (!has_response && now_ - access.since >= kLeastPatience) exchange.stream.pool().overload(*memory_).on_lost(now_);
+    exchange.delay = Exchange::Delay::counted;
+}
+
+// The client of a delayed request has closed its side. TCP does not tell whether it still reads, so it gets a status.
+// A client of plain TCP may close after its last byte, and still expect that it arrives.
+void Balancer::on_abandoned(Exchange& exchange) {
+    if (exchange.delay == Exchange::Delay::limited) count_loss(exchange);
+    if (!exchange.queued || exchange.client.is_tcp()) return;
+    ++queue_counts(exchange).responses[kAbandoned];
+    dequeue(exchange);
+    exchange.stream.on_no_server("the client closed while the request waited");
+    update(exchange);
+}
+
+// A full pool costs only one attempt, unless its requests need certain servers.
 void Balancer::serve_queue() {
     if (waiting_.empty()) return;
+    std::priority_queue<Candidate> candidates;
+    for (const auto& pool : waiting_) {
+        expire(*pool);
+        if (pool->queue.empty()) continue;
+        const bool is_overloaded = pool->overload(*memory_).is_active(now_);
+        candidates.push(candidate_of(is_overloaded ? pool->queue.back() : pool->queue.front(), is_overloaded, now_));
+    }
     limits_.forget_waiting();
     needs_files_ = false;
-    const auto is_younger = [](const Exchange* a, const Exchange* b) { return a->queued->since > b->queued->since; };
-    std::priority_queue<Exchange*, std::vector<Exchange*>, decltype(is_younger)> heads(is_younger);
-    for (const auto& pool : waiting_)
-        if (!pool->queue.empty()) heads.push(pool->queue.front());
-    while (!heads.empty()) {
-        auto& exchange = *heads.top();
-        heads.pop();
-        auto& stream = exchange.stream;
-        const auto [since, pool, place] = *exchange.queued;
-        const bool is_served = serve(exchange);
-        const bool waits = !is_served && now_ - since < pool->config().queue_timeout;
-        needs_files_ |= waits && !stream.file().empty();
-        const bool is_full = waits && stream.failed().empty() && pinned_server(exchange, {}) == nullptr;
-        if (!is_full && std::next(place) != pool->queue.end()) heads.push(*std::next(place));
-        if (waits) continue;
-        if (!is_served) {
-            ++queue_counts(exchange).responses[kRejected];
-            stream.on_no_server("no server had room within queue_timeout");
+    while (!candidates.empty()) {
+        const auto next = candidates.top();
+        candidates.pop();
+        auto& exchange = *next.exchange;
+        auto& pool = *exchange.queued->pool;
+        auto* follower = follower_of(next);
+        if (serve(exchange, next.rank)) {
+            pool.last_turn = now_;
+            pool.overload(*memory_).on_served();
+            dequeue(exchange);
+            update(exchange);
+        } else {
+            needs_files_ |= needs_file(exchange);
+            if (exchange.stream.attempts().failed().empty() && pinned_server(exchange, {}) == nullptr) continue;
         }
-        dequeue(exchange);
-        update(exchange);
+        if (follower != nullptr) candidates.push(candidate_of(follower, next.is_overloaded, now_));
     }
     std::erase_if(waiting_, [](const auto& pool) { return pool->queue.empty(); });
     if (waiting_.empty()) limits_.forget_waiting();
@@ -93,7 +168,7 @@ bool Balancer::has_room_for_client(const ServiceState& service) const {
 bool Balancer::may_connect(Exchange& exchange) {
     auto& service = *exchange.client.service;
     if (has_descriptor(service, kShareToConnect)) return true;
-    exchange.lacks_room = true;
+    exchange.delay = std::max(exchange.delay, Exchange::Delay::limited);
     make_room(service);
     return false;
 }

@@ -42,7 +42,7 @@ std::unique_ptr<http::Codec> server_codec(const Stream& stream, std::uint32_t st
 // The name that the server's certificate must have.
 std::string tls_name(const Stream& stream, const Member& server) {
     const auto& name = stream.route().settings.tls.name;
-    const auto& given = name == "${host}" ? stream.request().host : name;
+    const auto& given = name == "${host}" ? stream.request().head().host : name;
     return !given.empty() ? given : !server.host.empty() ? server.host : to_string(server.address.address);
 }
 
@@ -64,48 +64,55 @@ void Balancer::on_files(std::map<std::string, std::string> files) {
 const Member* Balancer::pinned_server(const Exchange& exchange, Scheduler::Avoided avoided) const {
     const auto& stream = exchange.stream;
     auto& pool = stream.pool();
-    const auto* persistent = pool.scheduler().pinned(*memory_, now_, stream.client_address(), avoided);
+    const auto* persistent = pool.scheduler().pinned(*memory_, now_, stream.request().sender().address(), avoided);
     if (!avoided.empty()) return persistent;
-    const auto* sticky = stream.sticky() != 0 ? pool.find_in_use(stream.sticky()) : nullptr;
-    if (sticky != nullptr && !stream.logs_in()) return sticky;
+    const auto* sticky = stream.destination().sticky != 0 ? pool.find_in_use(stream.destination().sticky) : nullptr;
+    if (sticky != nullptr && !stream.destination().logs_in) return sticky;
     for (const auto* each : exchange.client.servers | std::views::reverse)
         if (const auto* member = each->has_login ? pool.find_in_use(stats_key(each->address)) : nullptr) return member;
     return sticky != nullptr ? sticky : persistent;
 }
 
 // False: the server is at its limit, or lvsd has taken it out and the message with its successor is on the way.
-bool Balancer::take_place(const Exchange& exchange, const Member& server) {
+bool Balancer::take_place(const Exchange& exchange, const Member& server, Time rank) {
     if (exchange.client.is_tcp()) {
         const Time deadline = memory_->slots[server.slots.own].deadline;
         if (deadline <= now_) return false;
         next_deadline_ = std::min(next_deadline_, deadline);
     }
-    return limits_.take(server, exchange.queued ? exchange.queued->since : now_);
+    return limits_.take(server, rank);
 }
 
 // Gives the request a server or a response. False: it must wait.
-bool Balancer::serve(Exchange& exchange) {
+bool Balancer::serve(Exchange& exchange, Time rank) {
     auto& stream = exchange.stream;
-    const auto since = exchange.queued ? exchange.queued->since : now_;
-    if (const auto file = stream.file(); !file.empty()) {
-        if (files_time_ < since) return false;  // the file may be newer than the list
-        const auto found = files_.find(file);
+    if (const auto* webroot = std::get_if<model::Webroot>(&stream.route().action)) {
+        if (files_time_ < stream.access().since) return false;  // the file may be newer than the list
+        const auto found = files_.find(webroot->directory + std::string(stream.request().head().path()));
         stream.on_file(found == files_.end() ? nullptr : &found->second);
         return true;
     }
     auto& client = exchange.client;
     renew_config(client);
+    if (stream.pool().state() == Pool::State::removed) {
+        auto successor = client.config->successor(stream.config(), stream.route());
+        if (!successor) {
+            stream.on_no_server("a reload has removed the pool");
+            return true;
+        }
+        stream.route().pool = std::move(successor);
+    }
     auto& pool = stream.pool();
     auto& scheduler = pool.scheduler();
-    const Endpoint from{stream.client_address(), client.origin.source.port};
-    auto avoided = stream.failed();
+    const Endpoint from{stream.request().sender().address(), client.origin.source.port};
+    auto avoided = stream.attempts().failed();
     std::vector<Slots> full;
-    while (stream.failed().size() < (pool.config().scheduling.retries ? kMaxTries : 1)) {
+    while (stream.attempts().failed().size() < (pool.config().scheduling.retries ? kMaxTries : 1)) {
         const auto* pinned = pinned_server(exchange, avoided);
         const auto* chosen = pinned;
-        if (chosen == nullptr) chosen = scheduler.choose(*memory_, from, avoided, stream.hash());
+        if (chosen == nullptr) chosen = scheduler.choose(*memory_, from, avoided, stream.destination().hash);
         if (chosen == nullptr) break;
-        if (!take_place(exchange, *chosen)) {
+        if (!take_place(exchange, *chosen, rank)) {
             full.push_back(chosen->slots);
             if (pinned != nullptr) break;
             avoided.push_back(chosen->address);
@@ -121,8 +128,8 @@ bool Balancer::serve(Exchange& exchange) {
         }
     }
     for (const auto slots : full)
-        limits_.wait(slots, since);
-    exchange.lacks_room = !full.empty();
+        limits_.wait(slots, rank);
+    if (!full.empty()) exchange.delay = std::max(exchange.delay, Exchange::Delay::limited);
     if (full.empty()) stream.on_no_server("no server is up");
     return full.empty();
 }
@@ -145,8 +152,8 @@ ServerConnection* Balancer::connection_for(Exchange& exchange, const Member& mem
         return found == list.rend() ? nullptr : *found;
     };
     const auto& settings = stream.config().settings;
-    const bool is_private = stream.logs_in() || (is_http2 && is_large(stream.request())) || settings.transparent ||
-                            settings.proxy_protocol != ProxyProtocol::off;
+    const bool is_private = stream.destination().logs_in || (is_http2 && is_large(stream.request().head())) ||
+                            settings.transparent || settings.proxy_protocol != ProxyProtocol::off;
     auto& own = exchange.client.servers;
     auto& home = is_private ? own : shared_[stats_key(member.address) + (is_http2 ? 1 : 0) + 2 * tls_key];
     auto* found = latest_of(own, true);
@@ -154,7 +161,8 @@ ServerConnection* Balancer::connection_for(Exchange& exchange, const Member& mem
     if (found == nullptr) found = latest_of(home, false);
     if (found == nullptr) return connect(exchange, member, &home);
     if (is_http2) return found->codec->capacity() == Capacity::unknown ? nullptr : found;
-    if (found->has_login || stream.logs_in() ? !stream.has_lost_idle() : stream.may_reuse(now_ - found->since))
+    if (found->has_login || stream.destination().logs_in ? !stream.attempts().has_lost_idle()
+                                                         : stream.may_reuse(now_ - found->since))
         return found;
     // The new connection replaces an idle one. A TCP reset leaves no port in TIME_WAIT, however often that happens.
     if (!found->has_login) force(found->is_private ? *found : *home.front(), Ending::reset);
@@ -194,7 +202,7 @@ void Balancer::attach(Exchange& exchange, ServerConnection& server) {
     }
     if (!server.silent_since) server.silent_since = now_;
     server.was_shared = !server.streams.empty();
-    server.has_login |= exchange.stream.logs_in();
+    server.has_login |= exchange.stream.destination().logs_in;
     exchange.server = &server;
     exchange.server_stream = server.codec->open_stream();
     exchange.flow.opened = 1;
@@ -202,7 +210,7 @@ void Balancer::attach(Exchange& exchange, ServerConnection& server) {
     server.streams.emplace(exchange.server_stream, &exchange);
     exchange.stream.attach({server.codec.get(), exchange.server_stream}, server.address, server.to.port);
     if (server.is_open) exchange.stream.on_connected();
-    if (exchange.stream.expects_request() && exchange.client.codec->is_multiplexed())
+    if (exchange.stream.request().expects_data() && exchange.client.codec->is_multiplexed())
         block(exchange, server);  // for the Data that came while it had no server
     relist(server);
 }
@@ -218,7 +226,8 @@ void Balancer::detach(Exchange& exchange) {
     limits_.give_back(std::exchange(exchange.slots, {}));
     exchange.flow.closed = 1;
     count(exchange);
-    count_response(exchange, exchange.stream.blames_server() ? std::optional(0) : std::nullopt);
+    const bool has_failed = exchange.stream.attempts().state() == Attempts::State::server_failed;
+    count_response(exchange, has_failed ? std::optional(0) : std::nullopt);
     if (std::exchange(exchange.awaits_server, false)) std::erase(server.blocked, &exchange);
     server.streams.erase(exchange.server_stream);
     exchange.server = nullptr;
@@ -287,7 +296,7 @@ void Balancer::on_unacknowledged(ServerConnection& server, Duration silence) {
     if (server.streams.empty() || !server.silent_since) return;
     const auto may_leave = [&](const Exchange* exchange) {
         const auto& stream = exchange->stream;
-        return stream.is_repeatable() && stream.pool().config().scheduling.retries &&
+        return stream.request().replay() == Request::Replay::always && stream.pool().config().scheduling.retries &&
                std::min(silence, now_ - *server.silent_since) >= stream.config().settings.connect_timeout;
     };
     if (!std::ranges::all_of(server.streams | std::views::values, may_leave)) return;

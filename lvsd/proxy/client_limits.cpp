@@ -40,9 +40,9 @@ struct Window {
     }
 
     // The first tick from the start on at which one more request fits.
-    [[nodiscard]] std::uint64_t first_free(std::uint64_t most) const {
-        if (current >= most) return kTicks + Window{0, current, 0}.first_free(most);
-        return current + previous < most ? 0 : kTicks - ((most - current) * kTicks - 1) / previous;
+    [[nodiscard]] std::uint64_t first_free(std::uint64_t limit) const {
+        if (current >= limit) return kTicks + Window{0, current, 0}.first_free(limit);
+        return current + previous < limit ? 0 : kTicks - ((limit - current) * kTicks - 1) / previous;
     }
 };
 
@@ -101,7 +101,7 @@ CountedConnection::~CountedConnection() {
     if (entry_ != nullptr && low_bits(*entry_, kConnectionBits) != 0) --*entry_;
 }
 
-bool CountedConnection::take(SharedMemory& memory, std::size_t row, std::uint64_t key, std::uint32_t most) {
+bool CountedConnection::take(SharedMemory& memory, std::size_t row, std::uint64_t key, std::uint32_t limit) {
     const auto hash = mixed(key ^ memory.seed);
     const auto tag = hash >> kConnectionBits << kConnectionBits;
     const auto is_own = [tag](std::uint64_t word) { return (word ^ tag) >> kConnectionBits == 0; };
@@ -119,7 +119,7 @@ bool CountedConnection::take(SharedMemory& memory, std::size_t row, std::uint64_
         if (memory.connections[other].is_used != 0)
             for (const std::uint64_t word : memory.connections[other].buckets[index])
                 if (is_own(word)) count += low_bits(word, kConnectionBits);
-    return count <= most;
+    return count <= limit;
 }
 
 }  // namespace lvs::proxy

@@ -32,9 +32,9 @@ public:
     CountedConnection(const CountedConnection&) = delete;
     CountedConnection& operator=(const CountedConnection&) = delete;
     ~CountedConnection();
-    // Call it at most once. False: the client has `most` connections besides this one. A connection whose bucket is
+    // Call it at most once. False: the client has `limit` connections besides this one. A connection whose bucket is
     // full is not counted.
-    [[nodiscard]] bool take(SharedMemory& memory, std::size_t row, std::uint64_t key, std::uint32_t most);
+    [[nodiscard]] bool take(SharedMemory& memory, std::size_t row, std::uint64_t key, std::uint32_t limit);
 
 private:
     std::atomic<std::uint64_t>* entry_ = nullptr;

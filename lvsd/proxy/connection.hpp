@@ -39,6 +39,11 @@ struct Waiting {
 
 // A Stream, and its place in the Balancer.
 struct Exchange {
+    enum class Delay : std::uint8_t {
+        none,     // or only a moment, for a file or for the settings of an HTTP/2 server
+        limited,  // it has met the limit of a server or of the descriptors
+        counted,  // and the Overload of its pool knows the outcome
+    };
     template <class... Arguments>
     explicit Exchange(ClientConnection& of, Arguments&&... arguments)
         : stream(std::forward<Arguments>(arguments)...), client(of) {}
@@ -50,8 +55,8 @@ struct Exchange {
     std::optional<Waiting> queued;
     std::optional<Time> asked;                          // since then its server owes the head of a response
     bool awaits_client = false, awaits_server = false;  // it is in `blocked` of that connection
-    bool lacks_room = false;                            // it has met a limit, so it waits for more than a moment
-    Flow flow;                                          // not yet in the counts of the server
+    Delay delay = Delay::none;
+    Flow flow;  // not yet in the counts of the server
 };
 
 struct Connection {

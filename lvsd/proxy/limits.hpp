@@ -4,7 +4,8 @@
 // across all workers.
 //
 // A worker counts its request first and then adds up all rows. If two workers do that at once, both may back off, but
-// the limit is never exceeded. Free capacity goes to the request that has waited longest, in any worker.
+// the limit is never exceeded. Free capacity goes to the waiting request with the lowest rank, in any worker.
+// The rank is its arrival time, unless its pool is overloaded.
 #pragma once
 
 #include <vector>
@@ -19,11 +20,11 @@ public:
     Limits() = default;
     Limits(SharedMemory& memory, std::size_t row) : memory_(&memory), own_(memory.cells.at(row).data()) {}
 
-    // Counts a request that arrived at `since`. False: the server is at its limit, and the request must wait.
-    [[nodiscard]] bool take(const Member& server, Time since) {
+    // Counts a request of this rank. False: the server is at its limit, and the request must wait.
+    [[nodiscard]] bool take(const Member& server, Time rank) {
         if (server.slots.own == SharedMemory::kNoSlot) return true;
-        if (!take(server.slots.own, server.limit, since)) return false;
-        if (take(server.slots.group, server.limit, since)) return true;
+        if (!take(server.slots.own, server.limit, rank)) return false;
+        if (take(server.slots.group, server.limit, rank)) return true;
         --own_[server.slots.own].requests;
         return false;
     }
@@ -33,11 +34,11 @@ public:
         if (slots.group != SharedMemory::kNoSlot) --own_[slots.group].requests;
     }
 
-    // Call wait() for the waiting requests in their order of arrival.
-    void wait(Slots slots, Time since) {
+    // Call wait() for the waiting requests in the order of their ranks.
+    void wait(Slots slots, Time rank) {
         for (const auto slot : {slots.own, slots.group}) {
             if (slot == SharedMemory::kNoSlot || own_[slot].waiting.load() != Time{}) continue;
-            own_[slot].waiting = since;
+            own_[slot].waiting = rank;
             marked_.push_back(slot);
         }
     }
@@ -48,14 +49,14 @@ public:
     }
 
 private:
-    [[nodiscard]] bool take(std::uint16_t slot, std::uint32_t limit, Time since) {
+    [[nodiscard]] bool take(std::uint16_t slot, std::uint32_t limit, Time rank) {
         if (slot == SharedMemory::kNoSlot) return true;
         ++own_[slot].requests;
         if (limit == 0) return true;
         bool is_next = true;
         for (std::size_t row = 0; row < memory_->row_count(); ++row) {
             const Time waiting = memory_->cells[row][slot].waiting;
-            is_next = is_next && (waiting == Time{} || waiting >= since);
+            is_next = is_next && (waiting == Time{} || waiting >= rank);
         }
         if (is_next && memory_->count(slot) <= limit) return true;
         --own_[slot].requests;

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include "lvsd/proxy/shared_memory.hpp"
+
 namespace lvs::proxy {
 
 ServerChanges changes_between(const std::vector<Member>& before, const std::vector<Member>& after) {
@@ -26,10 +28,27 @@ void Pool::change(const ServerChanges& changes) {
     index();
 }
 
+// Responses that are under way still need the names and cookies of the servers.
+void Pool::on_removed() {
+    state_ = State::removed;
+    for (auto& server : config_.servers) {
+        server.weight = 0;
+        server.has_sessions = false;
+    }
+    index();
+}
+
+Overload& Pool::overload(SharedMemory& memory) {
+    return first_slot_ == SharedMemory::kNoSlot ? own_overload_ : memory.overloads[first_slot_];
+}
+
 void Pool::index() {
     keys_.clear();
-    for (const auto& server : config_.servers)
+    first_slot_ = SharedMemory::kNoSlot;
+    for (const auto& server : config_.servers) {
         keys_.push_back(stats_key(server.address));
+        if (first_slot_ == SharedMemory::kNoSlot) first_slot_ = server.slots.widest();
+    }
     scheduler_.configure(config_.scheduling, config_.servers);
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // A pool in one worker: its servers as they are now, its scheduler, and its waiting requests. It outlives changes of the
-// routes, so a request that waits or is repeated sees the present servers. A removed pool keeps its last ones.
+// routes, so a request that waits or is repeated sees the present servers.
 //
 // Each service has pools of its own. The pools of one [server_group] share limits and persistence in the SharedMemory.
 //
@@ -11,6 +11,7 @@
 #include <list>
 #include <vector>
 
+#include "lvsd/proxy/overload.hpp"
 #include "lvsd/proxy/scheduler.hpp"
 
 namespace lvs::proxy {
@@ -36,9 +37,20 @@ public:
     using Queue = std::list<Exchange*>;  // the oldest first
     static constexpr std::size_t kMaxQueue = 2048;
 
+    enum class State : std::uint8_t {
+        current,
+        removed,   // by a reload. No server is in use; see ServiceConfig::successor()
+        orphaned,  // its service is gone, and nobody checks the servers. The last requests get them, but wait for none
+    };
+
     void configure(PoolConfig config);
     void change(const ServerChanges& changes);
+    void on_removed();
+    void on_orphaned() { state_ = State::orphaned; }
 
+    [[nodiscard]] State state() const { return state_; }
+    // All workers share it, and so do pools with the same first server. A pool without slots has its own.
+    [[nodiscard]] Overload& overload(SharedMemory& memory);
     [[nodiscard]] const PoolConfig& config() const { return config_; }
     [[nodiscard]] Scheduler& scheduler() { return scheduler_; }
     // By stats_key(). Null: there is no such server.
@@ -47,7 +59,9 @@ public:
     // The stats_key() of the server that the value of a sticky cookie names; 0: it names none.
     [[nodiscard]] std::uint64_t server_of(std::string_view cookie) const;
 
-    Queue queue;  // only the Balancer changes it
+    // Only the Balancer changes these.
+    Queue queue;
+    Time last_turn{};  // the queue began then, or got a server
 
 private:
     void index();
@@ -55,6 +69,9 @@ private:
     PoolConfig config_;
     std::vector<std::uint64_t> keys_;  // stats_key() of each server
     Scheduler scheduler_;
+    std::uint16_t first_slot_ = 0;
+    Overload own_overload_{};
+    State state_ = State::current;
 };
 
 }  // namespace lvs::proxy

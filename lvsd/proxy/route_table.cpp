@@ -118,7 +118,7 @@ bool RouteTable::has_path(const Entry& entry, std::string_view path) const {
     return routes_[entry.route].match.ignores_case ? begins_folded(path, text) : path.starts_with(text);
 }
 
-std::string_view RouteTable::obstacle(const Route& route, const Request& request, bool& is_too_costly) const {
+std::string_view RouteTable::unmet_key(const Route& route, const Request& request, bool& is_too_costly) const {
     const auto& match = route.match;
     const auto& head = request.head;
     const auto finds = [&is_too_costly](const std::optional<Regex>& regex, std::string_view text) {
@@ -160,7 +160,7 @@ RouteTable::Found RouteTable::find(const Request& request) const {
                 if (best != nullptr && entry.rank > best->rank) break;
                 if (has_path(entry, request.path) &&
                     (entry.precedence.conditions == 0 ||
-                     obstacle(routes_[entry.route], request, out.is_too_costly).empty()))
+                     unmet_key(routes_[entry.route], request, out.is_too_costly).empty()))
                     best = &entry;
             }
     });
@@ -181,8 +181,8 @@ std::vector<std::pair<std::uint32_t, RouteTable::Judgement>> RouteTable::explain
         for (const auto& node : nodes)
             for (const auto& entry : node.entries) {
                 auto& known = out.try_emplace(entry.route, Judgement{"path", entry.precedence}).first->second;
-                if (has_path(entry, request.path) && (known.obstacle == "path" || entry.precedence > known.precedence))
-                    known = {obstacle(routes_[entry.route], request, is_too_costly), entry.precedence};
+                if (has_path(entry, request.path) && (known.unmet_key == "path" || entry.precedence > known.precedence))
+                    known = {unmet_key(routes_[entry.route], request, is_too_costly), entry.precedence};
             }
     });
     return {out.begin(), out.end()};

@@ -34,7 +34,7 @@ public:
         bool is_too_costly = false;            // a regular expression has hit its limits, so nothing is known
     };
     struct Judgement {
-        std::string_view obstacle{};  // the key that the request does not meet; empty: the route matches
+        std::string_view unmet_key{};  // the key that the request does not meet; empty: the route matches
         model::Precedence precedence{};
     };
 
@@ -42,6 +42,7 @@ public:
     explicit RouteTable(std::vector<model::RouteMatch> routes);  // they have passed the rules of the file
     [[nodiscard]] Found find(const Request& request) const;
     [[nodiscard]] Regex::Groups groups(std::uint32_t route, std::string_view path) const;  // by its `path_regex`
+    [[nodiscard]] const model::RouteMatch& match_of(std::uint32_t route) const { return routes_[route].match; }
     // One for each route whose host matches, by position. It is slow.
     [[nodiscard]] std::vector<std::pair<std::uint32_t, Judgement>> explain(const Request& request) const;
 
@@ -73,7 +74,7 @@ private:
     template <class Visit>
     void each_host(std::string_view host, Visit visit) const;
     [[nodiscard]] bool has_path(const Entry& entry, std::string_view path) const;
-    [[nodiscard]] std::string_view obstacle(const Route& route, const Request& request, bool& is_too_costly) const;
+    [[nodiscard]] std::string_view unmet_key(const Route& route, const Request& request, bool& is_too_costly) const;
 
     std::vector<Route> routes_;
     std::unordered_map<std::string, Paths, Hash, std::equal_to<>> hosts_;

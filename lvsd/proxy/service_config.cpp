@@ -107,11 +107,35 @@ ServiceConfig::ServiceConfig(Mode how, const std::vector<Route>& all, std::vecto
         pools.push_back(found ? found.mapped() : std::make_shared<Pool>());
         pools.back()->configure(std::move(config));
     }
+    for (const auto& [id, pool] : known)
+        pool->on_removed();
+    if (former != nullptr && former->mode != mode) former->orphan_pools();
     std::vector<model::RouteMatch> matches;
     routes.reserve(all.size());
     for (const auto& route : all)
         matches.push_back(std::exchange(routes.emplace_back(route, *this).match, {}));
     route_table = RouteTable(std::move(matches));
+}
+
+std::shared_ptr<Pool> ServiceConfig::successor(const ServiceConfig& former, const PreparedRoute& route) const {
+    const auto& match = former.route_table.match_of(former.position_of(route));
+    const auto& servers = route.pool->config().servers;
+    std::shared_ptr<Pool> out;
+    for (const auto& each : routes) {
+        const bool is_compatible = std::holds_alternative<model::ToPool>(each.action) &&
+                                   each.tls_key == route.tls_key &&
+                                   each.settings.server_protocol == route.settings.server_protocol;
+        if (route_table.match_of(position_of(each)) == match) return is_compatible ? each.pool : nullptr;
+        if (!out && is_compatible &&
+            std::ranges::equal(each.pool->config().servers, servers, {}, &Member::address, &Member::address))
+            out = each.pool;
+    }
+    return out;
+}
+
+void ServiceConfig::orphan_pools() const {
+    for (const auto& pool : pools)
+        pool->on_orphaned();
 }
 
 }  // namespace lvs::proxy

@@ -79,10 +79,17 @@ struct ServiceConfig {
         bool has_request_id = false;
     };
     // `name` keeps the limits of its clients apart from those of other services.
-    // The pools of `former` that have the same id go on, and get their new settings.
+    // The pools of `former` that have the same id go on, and get their new settings. The others are removed.
     ServiceConfig(Mode how, const std::vector<Route>& all, std::vector<PoolConfig> pool_configs,
                   model::ProxySettings with = {}, std::string_view name = {}, const ServiceConfig* former = nullptr);
     [[nodiscard]] http::HeadLimits request_limits() const { return {settings.max_header_size, settings.max_headers}; }
+    [[nodiscard]] std::uint32_t position_of(const PreparedRoute& route) const {
+        return static_cast<std::uint32_t>(&route - routes.data());
+    }
+    // The pool for the requests of a former route whose pool is removed: that of the route with the same conditions, or
+    // else one with the same servers. It must speak the same protocol. Null: there is none.
+    [[nodiscard]] std::shared_ptr<Pool> successor(const ServiceConfig& former, const PreparedRoute& route) const;
+    void orphan_pools() const;  // the service is gone
     Mode mode;
     model::ProxySettings settings;
     std::uint64_t key;  // a hash of its name

@@ -9,6 +9,7 @@
 //             has died (limits.hpp).
 //   clients   the servers of persistent clients (scheduler.hpp).
 //   rates, connections   the counts of each client (client_limits.hpp).
+//   overloads   one for each pool, by its first slot (overload.hpp).
 //
 // An attacker may control a worker, so lvsd uses no number from here as an index without a bound.
 #pragma once
@@ -18,11 +19,12 @@
 #include <atomic>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/proxy/overload.hpp"
 
 namespace lvs::proxy {
 
 struct SharedMemory {
-    static constexpr std::uint64_t kFormat = 1;  // changes with the layout, unless members are only appended
+    static constexpr std::uint64_t kFormat = 1;  // changes with the layout; lvsd also compares the size
     static constexpr std::size_t kSlots = 65536, kRows = 128, kBuckets = 65536, kClientBuckets = 32768;
     static constexpr std::uint16_t kNoSlot = 0;
 
@@ -39,7 +41,7 @@ struct SharedMemory {
     };
     struct Cell {
         std::atomic<std::int32_t> requests;  // or connections
-        std::atomic<Time> waiting;           // arrival time of the oldest waiting request; zero: none waits
+        std::atomic<Time> waiting;           // the lowest rank of a waiting request; zero: none waits
     };
     using Bucket = std::array<std::atomic<std::uint64_t>, 8>;
     struct RateEntry {
@@ -71,6 +73,7 @@ struct SharedMemory {
     std::array<Bucket, kBuckets> clients;
     std::array<std::array<RateEntry, 8>, kClientBuckets> rates;
     std::array<Connections, kRows> connections;
+    std::array<Overload, kSlots> overloads;
 };
 static_assert(std::atomic<Time>::is_always_lock_free);
 

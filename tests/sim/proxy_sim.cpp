@@ -148,7 +148,7 @@ private:
 
     void give_verdict() {
         auto& pool = *service_->config->pools[pick(2)];
-        auto& servers = wanted_[pool.config().id];
+        auto& servers = wanted_[pool.config().id % 2];
         const auto position = pick(kServers);
         servers[position].weight = some_weight(position);
         pool.change(changes_between(pool.config().servers, servers));
@@ -161,8 +161,8 @@ private:
             if (connection->is_client) continue;
             for (const auto& [id, exchange] : static_cast<ServerConnection&>(*connection).streams) {
                 const auto slot = exchange->slots.own;
-                if (!choices_.emplace(exchange->stream.number(), slot).second) continue;
-                const auto& server = wanted_[exchange->stream.pool().config().id][slot - 1U];
+                if (!choices_.emplace(exchange->stream.request().number(), slot).second) continue;
+                const auto& server = wanted_[exchange->stream.pool().config().id % 2][slot - 1U];
                 require(server.weight != 0, "a request got a server that is not in use", slot);
                 const bool is_limited = wanted_[0][slot - 1U].limit != 0 && wanted_[1][slot - 1U].limit != 0;
                 require(!is_limited || memory_->count(slot) <= server.limit, "a server is beyond its limit", slot);
@@ -174,6 +174,7 @@ private:
         std::vector<Route> routes{{{.paths = {"/1/"}}, {}}, {{.paths = {"/2/"}}, {}}};
         routes[1].settings.server_protocol = model::ServerProtocol::http2;
         std::vector<PoolConfig> pools{some_pool(0), some_pool(1)};
+        if (fault(3)) pools[pick(2)].id += 2;  // another name
         if (pick(2) == 0) std::swap(pools[0], pools[1]);
         for (auto& route : routes) {
             route.action = model::ToPool{static_cast<std::uint32_t>(pick(2))};
@@ -192,7 +193,7 @@ private:
             std::make_shared<ServiceConfig>(Mode::http, routes, pools, settings, "", service_->config.get());
         configs_.push_back(service_->config);
         for (const auto& pool : pools)
-            wanted_[pool.id] = pool.servers;
+            wanted_[pool.id % 2] = pool.servers;
         service_->addresses.assign(fault(10) ? 0 : 1, kListener);
         say("reload");
     }
@@ -510,7 +511,7 @@ private:
     }();
     std::shared_ptr<ServiceState> service_ = std::make_shared<ServiceState>();
     std::vector<std::weak_ptr<ServiceConfig>> configs_;
-    std::array<std::vector<Member>, 2> wanted_;                  // by the id of the pool
+    std::array<std::vector<Member>, 2> wanted_;                  // by the id of the pool, modulo 2
     std::set<std::pair<std::uint64_t, std::uint16_t>> choices_;  // request and slot
     std::vector<Request> requests_;
     std::list<Link> links_;

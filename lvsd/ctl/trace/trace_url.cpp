@@ -198,13 +198,13 @@ private:
         if (chosen_) say(route_text(service_.routes[*chosen_], own->second.precedence));
         for (const auto& [index, judgement] : all) {
             const auto& name = service_.routes[index].name;
-            if (has_hidden_condition(service_.routes[index].match, judgement.obstacle))
-                say(fmt::format("  perhaps {}: its `{}` is secret; run this as root", name, judgement.obstacle));
-            else if (judgement.obstacle == "client" && !url_.client)
+            if (has_hidden_condition(service_.routes[index].match, judgement.unmet_key))
+                say(fmt::format("  perhaps {}: its `{}` is secret; run this as root", name, judgement.unmet_key));
+            else if (judgement.unmet_key == "client" && !url_.client)
                 say(fmt::format("  not {}: it is only for some clients; give one with --from", name));
-            else if (!judgement.obstacle.empty() && judgement.obstacle != "path")
-                say(fmt::format("  not {}: the request does not meet its `{}`", name, judgement.obstacle));
-            else if (judgement.obstacle.empty() && chosen_ && index != chosen_)
+            else if (!judgement.unmet_key.empty() && judgement.unmet_key != "path")
+                say(fmt::format("  not {}: the request does not meet its `{}`", name, judgement.unmet_key));
+            else if (judgement.unmet_key.empty() && chosen_ && index != chosen_)
                 say(fmt::format("  not {}: it matches, but {}", name,
                                 why_wins(own->second.precedence, judgement.precedence)));
         }

@@ -122,4 +122,14 @@ protected:
     bool is_multiplexed_ = false;
 };
 
+// One stream of a codec.
+struct Channel {
+    Codec* codec = nullptr;
+    StreamId id = 0;
+    template <class Part>
+    void send(const Part& message) const {
+        codec->send(id, message);
+    }
+};
+
 }  // namespace lvs::proxy::http

@@ -117,9 +117,9 @@ struct Http2Codec::Callbacks {
         auto& codec = of(self);
         const StreamId stream = frame->hd.stream_id;
         if (frame->hd.type == NGHTTP2_SETTINGS) {
-            const auto most = nghttp2_session_get_remote_settings(session, NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS);
-            codec.stream_limit_ = std::min(most, kMaxServerStreams);
-            codec.is_draining_ |= most == 0 && !codec.is_server_;
+            const auto limit = nghttp2_session_get_remote_settings(session, NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS);
+            codec.stream_limit_ = std::min(limit, kMaxServerStreams);
+            codec.is_draining_ |= limit == 0 && !codec.is_server_;
         }
         auto* state = codec.find(stream);
         if (state == nullptr) return 0;

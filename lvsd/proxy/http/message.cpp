@@ -179,11 +179,11 @@ bool Fields::add(std::string_view name, std::string_view value, Case letters) {
     return true;
 }
 
-std::size_t Fields::add_lines(std::string_view text, std::size_t most) {
+std::size_t Fields::add_lines(std::string_view text, std::size_t limit) {
     const char *const begin = text.data(), *const end = begin + text.size();
     const char* line = begin;
     entries_.reserve(kUsualCount);
-    for (; most != 0; --most) {
+    for (; limit != 0; --limit) {
         const char* const line_end = find_control(line, end);
         if (end - line_end < 2 || line_end[0] != '\r' || line_end[1] != '\n') break;
         const char* colon = line;

@@ -59,8 +59,8 @@ public:
     enum class Case : std::uint8_t { any, lower };  // the letters that a name may have
     // False: the name is no token, or the value has a control character. Then nothing is added.
     [[nodiscard]] bool add(std::string_view name, std::string_view value, Case letters = Case::any);
-    // Adds up to `most` lines of the usual form "Name: value\r\n", with the checks of add(). Returns their bytes.
-    [[nodiscard]] std::size_t add_lines(std::string_view text, std::size_t most);
+    // Adds up to `limit` lines of the usual form "Name: value\r\n", with the checks of add(). Returns their bytes.
+    [[nodiscard]] std::size_t add_lines(std::string_view text, std::size_t limit);
     void add_valid(const Field& field);
     void reserve(std::size_t bytes);
     void pop_back() { entries_.pop_back(); }

@@ -14,10 +14,10 @@ namespace {
 // After a write the thread lets lines gather, so that a busy worker need not wake it for each.
 constexpr Duration kGatherTime = std::chrono::milliseconds(10);
 
-// Each write has whole lines, and at most `most` bytes unless one line has more. Returns the unwritten rest.
-std::string_view write_lines(int file, std::string_view lines, std::size_t most) {
+// Each write has whole lines, and at most `max_write` bytes unless one line has more. Returns the unwritten rest.
+std::string_view write_lines(int file, std::string_view lines, std::size_t max_write) {
     while (!lines.empty()) {
-        const auto last = lines.rfind('\n', most - 1);
+        const auto last = lines.rfind('\n', max_write - 1);
         const auto some = lines.substr(0, (last != lines.npos ? last : lines.find('\n')) + 1);
         const auto written = TEMP_FAILURE_RETRY(::write(file, some.data(), some.size()));
         if (written <= 0) break;
@@ -45,7 +45,7 @@ LogWriter::~LogWriter() {
 
 void LogWriter::add(const File& file, std::string_view line) {
     const std::lock_guard lock(mutex_);
-    if (bytes_ + line.size() > kMostBytes) {
+    if (bytes_ + line.size() > kMaxBytes) {
         ++dropped_;
         return;
     }
@@ -75,7 +75,7 @@ bool LogWriter::flush(Duration timeout) {
 // Other processes write to standard error, too. A pipe keeps only PIPE_BUF bytes together.
 std::uint64_t LogWriter::write(const Batch& batch) const {
     std::string_view rest = batch.lines;
-    if (batch.file) rest = write_lines(batch.file->get(), rest, kMostBytes);
+    if (batch.file) rest = write_lines(batch.file->get(), rest, kMaxBytes);
     return static_cast<std::uint64_t>(std::ranges::count(write_lines(standard_error_, rest, PIPE_BUF), '\n'));
 }
 

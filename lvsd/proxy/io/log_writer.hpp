@@ -2,7 +2,7 @@
 //
 // Writes the access logs on a thread of its own, so that a slow disk or journal delays no client.
 //
-// If kMostBytes wait, further lines are dropped and counted. Standard error gets their number when the thread can write
+// If kMaxBytes wait, further lines are dropped and counted. Standard error gets their number when the thread can write
 // again, and it gets the lines that a file refuses.
 //
 // Owner: the worker. Create it before install_seccomp(), which forbids new threads.
@@ -22,7 +22,7 @@ namespace lvs::proxy {
 
 class LogWriter {
 public:
-    static constexpr std::size_t kMostBytes = std::size_t{8} << 20U;
+    static constexpr std::size_t kMaxBytes = std::size_t{8} << 20U;
     using File = std::shared_ptr<const Fd>;  // null: standard error
 
     explicit LogWriter(int standard_error = 2);

@@ -87,6 +87,7 @@ void Worker::handle(wire::Drop& command) {
     if (found == services_.end()) return;
     auto& service = *found->second;
     service.addresses.clear();
+    service.config->orphan_pools();
     stop_listening(service);
     std::erase_if(late_, [&service](const auto& entry) { return entry.second == &service; });
 }

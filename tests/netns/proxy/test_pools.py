@@ -142,6 +142,19 @@ def test_waiting_requests_avoid_a_failed_server_and_end_with_their_clients(site)
     assert len(site.held) == 20
 
 
+def test_waiting_requests_follow_a_renamed_pool_and_a_half_close_gets_a_status(site):
+    site.start(f"{WEB}upper_threshold = 1\nroutes = [{{ name = 'blue', servers = [{ONE}] }}]")
+    clients = [site.ask("/hold") for _ in range(5)]
+    site.wait_queues(waiting=4)
+    half_closed = site.ask("/hold")
+    half_closed.link.shutdown(socket.SHUT_WR)
+    assert half_closed.result().status == 503
+    site.director.accept(site.director.config.read_text().replace("blue", "green").replace(ONE, TWO))
+    wait_for(lambda: "2" in site.held, PATIENCE, "the new server has a request")
+    site.release.set()
+    assert servers_of(clients) == {"1": 1, "2": 4}
+
+
 def test_a_small_weight_gets_its_share_while_another_pool_flaps(site):
     site.start(f"{WEB}routes = [{{ servers = [{{ address = {ONE}, weight = 98 }}, {{ address = {TWO}, weight = 2 }}] }},"
                f"{{ path = '/other', servers = ['127.0.0.3:8000'], {CHECK} }}]")

@@ -21,11 +21,11 @@ constexpr const char* kUsage =
     exit(2);
 }
 
-double number(const std::string& option, const std::string& text, double least, double most) {
+double number(const std::string& option, const std::string& text, double min, double max) {
     char* end = nullptr;
     const double value = strtod(text.c_str(), &end);
-    if (text.empty() || *end != '\0' || !(value >= least && value <= most))
-        wrong(option + " wants a number from " + std::to_string(least) + " to " + std::to_string(most));
+    if (text.empty() || *end != '\0' || !(value >= min && value <= max))
+        wrong(option + " wants a number from " + std::to_string(min) + " to " + std::to_string(max));
     return value;
 }
 

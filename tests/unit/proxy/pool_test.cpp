@@ -17,13 +17,13 @@ struct Pools : testing::Test, Rig {
     static Member limited(std::uint16_t port, std::uint32_t weight = 1) { return {at(port), weight, 1, {port}}; }
 
     Pools() : Rig(config_with(Mode::http, {})) { memory->used_rows = 1; }
-    // The path /N leads to pool N.
-    void reload(const std::vector<std::vector<Member>>& all) {
+    // The path /N leads to pool N. Another `first_id` renames the pools.
+    void reload(const std::vector<std::vector<Member>>& all, std::uint64_t first_id = 0) {
         std::vector<Route> routes;
         std::vector<PoolConfig> pools;
         for (std::uint32_t i = 0; i < all.size(); ++i) {
             routes.push_back({{.paths = {fmt::format("/{}", i)}}, model::ToPool{i}});
-            pools.push_back({.id = i, .servers = all[i]});
+            pools.push_back({.id = first_id + i, .servers = all[i]});
         }
         service->config = std::make_shared<ServiceConfig>(Mode::http, routes, pools, model::ProxySettings(), "",
                                                           service->config.get());
@@ -100,11 +100,45 @@ TEST_F(Pools, GiveWaitingRequestsTheServersOfNow) {
     EXPECT_EQ(answer_all(), "2/0 3/0 ");
 }
 
+TEST_F(Pools, PassWaitingRequestsToTheNewPoolOfTheirRoute) {
+    reload({{limited(1)}});
+    for (int i = 0; i < 3; ++i)
+        ask();
+    reload({{limited(1)}}, 10);
+    balancer.serve_queue();
+    reload({{limited(1), limited(2)}}, 20);
+    pool().change({{0, limited(1, 0)}});
+    EXPECT_EQ(answer_all(), "1/0 2/0 2/0 ");
+    EXPECT_EQ(queue_counts().flow, (Flow{2, 2}));
+}
+
+TEST_F(Pools, PassTheRequestsOfARemovedRouteOnlyToTheSameServers) {
+    reload({{limited(1)}, {limited(2), limited(4, 0)}, {limited(3)}});
+    for (const int path : {1, 1, 2})
+        ask(path);
+    auto& without_successor = ask(2);
+    reload({{limited(2, 0), limited(4)}});
+    EXPECT_EQ(answer_all(), "2/1 3/2 4/1 ");
+    EXPECT_THAT(without_successor.take(), testing::StartsWith("HTTP/1.1 503"));
+}
+
+TEST_F(Pools, RejectTheWaitingRequestsOfARemovedService) {
+    reload({{limited(1)}});
+    ask();
+    auto& waiting = ask();
+    service->config->orphan_pools();
+    EXPECT_EQ(answer_all(), "1/0 ");
+    EXPECT_THAT(waiting.take(), testing::StartsWith("HTTP/1.1 503"));
+}
+
 TEST_F(Pools, DropAWaitingRequestWhoseClientHasLeft) {
     reload({{limited(1)}});
     auto& served = ask();
     close(served);
-    close(ask());
+    auto& waiting = ask();
+    close(waiting);
+    EXPECT_THAT(waiting.take(), testing::StartsWith("HTTP/1.1 503")) << "it may still read";
+    EXPECT_EQ(waiting.ending, Connection::Ending::close);
     auto& uploading = ask(0, "Content-Length: 9\r\n");
     Balancer::on_hangup(*uploading.connection);
     balancer.wake(*uploading.connection);

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The attempts to get one request to a server: the state of the latest one, and the servers that have failed. Pure.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "lvsd/base/base.hpp"
+
+namespace lvs::proxy {
+
+// How the connection to a server has failed.
+struct Loss {
+    enum class Read : std::uint8_t { nothing, not_all, perhaps_all };  // how much of the request the server has read
+    Read read = Read::perhaps_all;
+    bool was_idle = false;    // the connection was reused, and has received nothing since
+    std::string_view reason;  // static text
+};
+
+class Attempts {
+public:
+    enum class State : std::uint8_t {
+        unconnected,
+        connected,
+        server_failed,  // it counts against the server
+    };
+
+    void begin(const Endpoint& server) {
+        server_ = server;
+        state_ = State::unconnected;
+    }
+    void on_connected() { state_ = State::connected; }
+    void on_server_failed() { state_ = State::server_failed; }
+    void on_lost(const Loss& loss) {
+        state_ = loss.was_idle ? State::unconnected : State::server_failed;
+        has_lost_idle_ |= loss.was_idle;
+        if (loss.read != Loss::Read::nothing) final_status_ = 502;
+        if (!loss.was_idle || ++repeats_ >= kMaxRepeats) failed_.push_back(server_);
+    }
+    // RFC 9113 8.7. A server that ends each connection after a few streams refuses the others again and again.
+    void on_refused(bool was_first_stream) {
+        state_ = State::unconnected;
+        if (++refusals_ >= kMaxRefusals || (was_first_stream && ++repeats_ >= kMaxRepeats)) failed_.push_back(server_);
+    }
+
+    [[nodiscard]] State state() const { return state_; }
+    [[nodiscard]] const Endpoint& server() const { return server_; }  // the latest one, as configured
+    [[nodiscard]] const std::vector<Endpoint>& failed() const { return failed_; }
+    [[nodiscard]] bool has_lost_idle() const { return has_lost_idle_; }  // see Loss::was_idle
+    [[nodiscard]] int final_status() const { return final_status_; }     // for the client, if no server is left
+
+private:
+    static constexpr std::uint8_t kMaxRepeats = 3;  // for a request whose server has not failed
+    static constexpr std::uint8_t kMaxRefusals = 100;
+
+    Endpoint server_;
+    std::vector<Endpoint> failed_;
+    int final_status_ = 503;
+    std::uint8_t repeats_ = 0, refusals_ = 0;
+    State state_ = State::unconnected;
+    bool has_lost_idle_ = false;
+};
+
+}  // namespace lvs::proxy

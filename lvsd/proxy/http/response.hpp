@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The response of a Stream, and the responses that lvsd-proxy makes itself. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "lvsd/proxy/http/codec.hpp"
+#include "lvsd/proxy/service_config.hpp"
+
+namespace lvs::proxy {
+
+// The progress of a response.
+class Response {
+public:
+    enum class Phase : std::uint8_t { head, body, done };
+    enum class Kind : std::uint8_t {
+        takes_upload,  // the request may go on after it
+        stops_upload,
+        tunnel,
+    };
+
+    void expect_tunnel() { kind_ = Kind::tunnel; }  // it will have no head
+    void begin_tunnel() { phase_ = Phase::body; }
+    void on_head(const http::Head& head);  // a final one, or status 101
+    void end() { phase_ = Phase::done; }
+
+    [[nodiscard]] Phase phase() const { return phase_; }
+    [[nodiscard]] Kind kind() const { return kind_; }
+    [[nodiscard]] const std::optional<std::uint64_t>& length() const { return length_; }  // as the server has promised
+
+private:
+    std::optional<std::uint64_t> length_;
+    Phase phase_ = Phase::head;
+    Kind kind_ = Kind::takes_upload;
+};
+
+// A response of lvsd-proxy itself.
+struct LocalReply {
+    enum class Kind : std::uint8_t {
+        error,
+        action,  // the route's rules for response headers apply
+    };
+    Kind kind = Kind::error;
+    int status = 0;
+    std::string_view reason{};  // static text for the log
+    Duration retry_after{};     // 0: none
+    std::string location{};     // empty: none
+    std::string body{};         // text/plain; empty: an error or a redirect gets the page for its status
+};
+
+// The page of the route, which may be null, or else of the service. Null: neither has one.
+[[nodiscard]] const model::ErrorPage* error_page(const ServiceConfig& service, const Route* route, int status);
+// Returns the head, and gives the reply its body. `route` may be null.
+[[nodiscard]] http::Head render(LocalReply& reply, const ServiceConfig& service, const Route* route);
+[[nodiscard]] std::string_view reason_phrase(int status);
+
+}  // namespace lvs::proxy

@@ -1,0 +1,234 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/proxy/http/router.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "lvsd/proxy/client_limits.hpp"
+#include "lvsd/proxy/routing.hpp"
+
+namespace lvs::proxy {
+namespace {
+
+std::string_view refusal_text(Refusal refusal) {
+    switch (refusal) {
+        case Refusal::ambiguous_path:
+            return "servers could read the path in different ways";
+        case Refusal::too_costly:
+            return "a regular expression of a route was too costly";
+        case Refusal::rival_route:
+            return "servers could take the path for that of another route";
+        case Refusal::no_route:
+            break;
+    }
+    return {};
+}
+
+void rewrite_headers(Request& request, const Rewrite& rules, const model::ProxySettings& settings) {
+    using enum http::Known;
+    const auto& sender = request.sender();
+    auto& head = request.head();
+    auto& fields = head.fields;
+    if (head.authority.empty()) head.authority = to_string(sender.origin().destination);
+    rules.remove(fields);
+    std::string chain;  // the addresses that trusted proxies have sent
+    if (settings.x_forwarded)
+        fields.erase_known_if([&](const http::Field& field) {
+            if (field.known == x_forwarded_for && sender.is_relayed()) http::append(chain, {field.value, ", "});
+            return field.known == x_forwarded_for || field.known == x_forwarded_proto ||
+                   (field.known == forwarded && (!sender.is_relayed() || field.name.contains('_')));
+        });
+    const auto& peer = sender.origin().address;
+    if (settings.x_forwarded && !rules.sets("x-forwarded-for"))
+        fields.add_valid({"X-Forwarded-For", chain.append(peer)});
+    if (settings.x_forwarded && !rules.sets("x-forwarded-proto"))
+        fields.add_valid({"X-Forwarded-Proto", sender.is_https() ? "https" : "http"});
+    if (settings.forwarded && !rules.sets("forwarded"))
+        fields.add_valid(
+            {"Forwarded", fmt::format("for={};host=\"{}\";proto={}", peer.contains(':') ? "\"[" + peer + "]\"" : peer,
+                                      head.authority, sender.origin().is_encrypted ? "https" : "http")});
+    if (rules.adds()) rules.add(head, request.variables());
+}
+
+// The RouteJudge of a real request, and the actions of routes.
+class Router {
+public:
+    Router(ServiceConfig& config, SharedMemory& memory, Time now, Request& request, Destination& to,
+           std::optional<LocalReply>& reply)
+        : config_(config),
+          memory_(memory),
+          now_(now),
+          request_(request),
+          head_(request.head()),
+          to_(to),
+          reply_(reply) {}
+
+    void run() {
+        if (config_.mode == Mode::tcp) {
+            on_route(0U);
+            passes_service();
+            return;
+        }
+        const auto found = route_request(config_.route_table, head_, request_.sender().address(),
+                                         config_.settings.merges_slashes, *this);
+        if (!found.route || config_.mode != Mode::http) return;
+        matched_ = found.matched;
+        std::visit([this](const auto& action) { this->act(action); }, to_.route->action);
+        LVS_ASSERT(reply_ || to_.route->pool);
+    }
+
+    void on_new_path(std::string_view /*path*/) { request_.save_target(); }
+    void on_route(std::optional<std::uint32_t> route) {
+        if (route) to_.route = &config_.routes[*route];
+    }
+    void on_reading(std::string_view /*path*/, std::optional<std::uint32_t> /*route*/) {}
+    void refuse(Refusal why) { refuse(status_of(why), refusal_text(why)); }
+    bool passes_service() { return passes(config_.settings.rules, config_.limit); }
+    bool passes(std::uint32_t route) { return passes(config_.routes[route].rules, config_.routes[route].limit); }
+    bool takes_servers(std::uint32_t route) const {
+        return std::holds_alternative<model::ToPool>(config_.routes[route].action);
+    }
+    bool blocks(std::uint32_t route) const {
+        if (!takes_servers(route)) return fixed_status(config_.routes[route].action) >= 400;
+        return std::ranges::none_of(config_.routes[route].pool->config().servers, &Member::is_in_use);
+    }
+
+private:
+    void act(const model::ToPool& action) {
+        const auto& route = *to_.route;
+        if ((route.rewrite && !rewrite_path()) || !accepts_length()) return;
+        if (!action.sticky_cookie.empty())
+            to_.sticky = route.pool->server_of(http::cookie_of(head_.fields, action.sticky_cookie));
+        if (route.pool->config().scheduling.method == Scheduling::Method::hash) to_.hash = key_of(route.hash_by);
+        to_.logs_in = http::authenticates_connection(head_.fields) || route.request.logs_in();
+        request_.classify();
+        rewrite_headers(request_, route.request, config_.settings);
+    }
+
+    // It sees the new path, and the groups of the former one.
+    void act(const model::Redirect& action) {
+        const auto groups = path_groups();
+        const auto target = new_target(groups);
+        if (!target) return;
+        const auto& url = to_.route->location;
+        if (head_.host.empty() && (url.has(model::Variable::host) || url.has(model::Variable::authority)))
+            return refuse(400);
+        auto values = request_.variables();
+        values.groups = &groups;
+        values.target = *target == "*" ? std::string_view("/") : *target;
+        const bool is_get = head_.method == "GET" || head_.method == "HEAD";
+        const int usual = action.url != "https" ? 302 : is_get ? 301 : 308;
+        auto& reply = answer(action.status != 0 ? action.status : usual);
+        expand(reply.location, url, values);
+    }
+
+    void act(const model::Respond& action) {
+        if (!to_.route->rewrite || rewrite_path()) answer(action.status).body = action.body;
+    }
+
+    // The Balancer brings the file.
+    void act(const model::Webroot& /*action*/) { static_cast<void>(accepts_length()); }
+
+    // If one of the following fails, it has set the reply.
+    bool accepts_length() {
+        const auto limit = to_.route->settings.max_body;
+        if (limit == 0 || head_.length.value_or(0) <= limit) return true;
+        refuse(413);
+        return false;
+    }
+
+    std::optional<std::string> new_target(const Regex::Groups& groups) {
+        const auto& rewrite = to_.route->rewrite;
+        if (!rewrite) return head_.target;
+        auto values = request_.variables();
+        values.groups = &groups;
+        auto out = rewrite->apply(values, matched_, config_.settings.merges_slashes);
+        if (!out) refuse(400, "the rewritten path would leave its directory");
+        return out;
+    }
+
+    bool rewrite_path() {
+        auto target = new_target(path_groups());
+        if (!target) return false;
+        request_.set_target(*std::move(target));
+        return true;
+    }
+
+    bool passes(const model::Rules& rules, const std::optional<Limit>& limit) {
+        const auto& sender = request_.sender();
+        if (rules.filters_clients() && !rules.admits(sender.address()))
+            refuse(403, "the client is not allowed");
+        else if (rules.needs_client_certificate && !sender.origin().client_subject)
+            refuse(403, "the client has no certificate");
+        else if (limit && !rules.rate_limit.except.contains(sender.address()))
+            count(*limit);
+        return !reply_;
+    }
+
+    void count(const Limit& limit) {
+        const auto value = key_of(limit.by);
+        const auto key = value ? mixed(limit.zone) ^ *value : client_key(request_.sender().address(), limit.zone);
+        const auto wait = take_request(memory_, now_, key, limit.rate);
+        if (!wait) return;
+        refuse(429, "the client exceeds rate_limit");
+        reply_->retry_after = *wait;
+    }
+
+    // A hash of this part of the request. Absent: the client's address counts.
+    std::optional<std::uint64_t> key_of(const model::RequestKey& key) const {
+        using enum model::RequestKey::Kind;
+        if (key.kind == client || config_.mode != Mode::http) return std::nullopt;
+        if (key.kind == path) return hash_of(head_.path());
+        const auto values = key.kind == header  ? values_of_field(head_, key.name)
+                            : key.kind == query ? values_in_query(head_.query(), key.name)
+                                                : std::vector{std::string(http::cookie_of(head_.fields, key.name))};
+        return values.empty() || values.front().empty() ? std::nullopt : std::optional(hash_of(values.front()));
+    }
+
+    Regex::Groups path_groups() const {
+        return config_.route_table.groups(config_.position_of(*to_.route), head_.path());
+    }
+
+    void refuse(int status, std::string_view reason = {}) { reply_.emplace(LocalReply::Kind::error, status, reason); }
+    LocalReply& answer(int status) { return reply_.emplace(LocalReply::Kind::action, status); }
+
+    ServiceConfig& config_;
+    SharedMemory& memory_;
+    Time now_;
+    Request& request_;
+    http::Head& head_;
+    Destination& to_;
+    std::optional<LocalReply>& reply_;
+    std::size_t matched_ = 0;  // as in RouteTable::Found
+};
+
+}  // namespace
+
+std::optional<LocalReply> dispatch(ServiceConfig& config, SharedMemory& memory, Time now, Request& request,
+                                   Destination& out) {
+    std::optional<LocalReply> reply;
+    Router(config, memory, now, request, out, reply).run();
+    return reply;
+}
+
+void add_response_headers(http::Head& head, const Request& request, const Destination& to, const Endpoint& address) {
+    const auto& route = *to.route;
+    const auto name = sticky_cookie(route.action);
+    if (!route.response.adds() && name.empty()) return;
+    const auto key = stats_key(address);
+    const auto* server = route.pool ? route.pool->find(key) : nullptr;
+    if (route.response.adds()) {
+        auto values = request.variables();
+        const auto shown = server == nullptr ? "" : server->name.empty() ? to_string(address) : server->name;
+        values.server = shown;
+        route.response.add(head, values);
+    }
+    if (name.empty() || key == to.sticky) return;
+    const auto value = server == nullptr || server->cookie.empty() ? fmt::format("{:x}", key) : server->cookie;
+    head.fields.add_valid({"Set-Cookie", fmt::format("{}={}; Path=/; HttpOnly{}", name, value,
+                                                     request.sender().is_https() ? "; Secure" : "")});
+    head.fields.add_valid({"Cache-Control", "private"});  // a shared cache must not give this cookie to everybody
+}
+
+}  // namespace lvs::proxy

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Decides where a request goes, and rewrites heads by the rules of its route. It sends nothing. Pure.
+//
+// The steps come in this order: normalise the path, find the route, apply the rules of the service and of the route,
+// rewrite the path, and then reply or rewrite the headers.
+#pragma once
+
+#include "lvsd/proxy/http/request.hpp"
+#include "lvsd/proxy/http/response.hpp"
+
+namespace lvs::proxy {
+
+// The route of a request, and its wishes for a server.
+struct Destination {
+    ServiceConfig::PreparedRoute* route = nullptr;  // null: none matches
+    std::uint64_t sticky = 0;                       // stats_key() of the server in the cookie, or 0
+    std::optional<std::uint64_t> hash{};            // by `hash_by`; absent: by the client
+    bool logs_in = false;                           // the request authenticates its connection
+};
+
+// Sets `out`, counts the request for `rate_limit`, and rewrites it. Absent: the request needs a server or a file.
+[[nodiscard]] std::optional<LocalReply> dispatch(ServiceConfig& config, SharedMemory& memory, Time now,
+                                                 Request& request, Destination& out);
+
+// Adds the route's response headers, and the sticky cookie for the server with this address.
+void add_response_headers(http::Head& head, const Request& request, const Destination& to, const Endpoint& address);
+
+}  // namespace lvs::proxy
