@@ -102,9 +102,15 @@ function responsesText({requests, recent_requests, recent_errors, recent_time_us
 }
 
 function routeRow(route) {
-    const to = {respond: `status ${route.respond}`, redirect: "redirect", webroot: "webroot"}[route.action] ?? route.servers.join(" ");
+    const to = ["http", "tls"].includes(route.action) ? route.servers.join(" ") : route.respond ? `status ${route.respond}` : route.action;
     return element("tr", {class: "server route"}, cell(`route ${route.name}`), element("td", {colspan: 4}, toned("dim", to)),
         element("td", {colspan: 5}, responsesText(route.responses)));
+}
+
+function queueRow({pool, waiting, queued, rejected, abandoned}) {
+    return element("tr", {class: "server route"}, cell(`queue ${pool}`),
+        element("td", {colspan: 4}, toned(waiting ? "warning" : "dim", `${waiting} waiting`)),
+        element("td", {colspan: 5}, `${queued} have waited, ${rejected} rejected, ${abandoned} abandoned`));
 }
 
 function serverRow(service, server, now, isOld) {
@@ -134,6 +140,7 @@ export function services({services, daemon}, opened, now) {
             cell(toned(service.state, service.state)), cell(since(service.since_us, now)),
             cell(`${service.servers_up}/${service.servers_total} up`), ...trafficCells(service, isOld), cell(curve(service.recent_rates))),
         ...(isOpen ? [...opened.servers.map(server => serverRow(service, server, now, isOld)), ...opened.routes.map(routeRow),
+            ...opened.queues.map(queueRow),
             element("tr", {class: "server"}, element("td", {colspan: 10}, button("Add a server", "add-server", service.name)))] : [])];
     });
 }

@@ -158,8 +158,7 @@ std::string overrides_text(const Server& server, WallTime now) {
 
 std::string target_text(const state::HttpRoute& route) {
     if (route.action == "respond") return fmt::format("status {}", route.respond);
-    if (route.action == "redirect") return "redirect";
-    if (route.action == "webroot") return "webroot";
+    if (route.action != "http" && route.action != "tls") return route.action;
     return fmt::format("{} server{}", route.servers.size(), route.servers.size() == 1 ? "" : "s");
 }
 

@@ -55,8 +55,10 @@ void share_out(Traced& out, const HttpRoute& route, const Service& service) {
     else if (sum == 0)
         out.why += route.action == "tls" ? "\nNo server is left: the connection is closed"
                                          : "\nNo server is left: the response is 503";
-    else
+    else if (route.scheduler == "wrr")
         out.why += "\nThe servers take turns by weight";
+    else
+        out.why += fmt::format("\nOnly lvsd-proxy knows the server: scheduler {} chooses it", route.scheduler);
     const bool has_drain = std::ranges::any_of(servers, [](const Server* each) {
         return each->state == ServerState::draining || each->state == ServerState::maintenance;
     });

@@ -178,10 +178,10 @@ def test_the_page_drains_a_server_and_changes_its_weight(pair):
 
 def test_the_page_and_top_show_the_responses_of_routes_and_servers(pair):
     first = pair[0]
-    first.accept(first.good.replace(SERVERS, 'name = "shop", servers = [{ address = "127.0.0.1:9", name = "web-1" }]'))
+    first.accept(first.good.replace(SERVERS, 'name = "shop", servers = [{ address = "127.0.0.1:9", name = "web-1", upper_threshold = 9 }]'))
     wait_for(lambda: first.node.run(["curl", "-s", VIP]) and first.server()["responses"]["recent_errors"], 20, "a request has failed")
     first.page.click('[data-action="open"]')
-    first.page.shows("#services", "web-1 127.0.0.1:9", "route shop", "requests, 100 % 5xx")
+    first.page.shows("#services", "web-1 127.0.0.1:9", "route shop", "requests, 100 % 5xx", "queue shop", "0 waiting")
     with Terminal(["lvsctl", "--socket", first.socket, "top"]) as top:
         top.shows("www", "q quit")
         top.type("\r")
