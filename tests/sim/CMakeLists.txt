@@ -34,7 +34,7 @@ lvs_simulator(announce_sim 500 20000 LIBS lvs_announce SOURCES announce_sim.cpp)
 lvs_simulator(members_sim 50 2000 LIBS lvs_announce lvs_peers SOURCES members_sim.cpp)
 
 # Requests through lvsd-proxy, with both versions of HTTP on both sides.
-lvs_simulator(proxy_sim 300 300 LIBS lvs_proxy SOURCES proxy_sim.cpp)
+lvs_simulator(proxy_sim 300 10000 LIBS lvs_proxy SOURCES proxy_sim.cpp)
 
 # Certificates, ACME and ticket keys.
 lvs_simulator(tls_sim 5 200 LIBS lvs_director SOURCES tls_sim.cpp)
