@@ -12,7 +12,7 @@ bool is_mixed(const model::VirtualService& service) {
     const auto differs = [&service](const model::RealServer& server) {
         return server.address.address.family() != service.family;
     };
-    return !service.is_proxied() && service.forward != model::Forward::fullnat &&  // lvsd-proxy would serve it
+    return service.runs_on(model::Planes::ipvs) &&
            (std::ranges::any_of(service.servers, differs) || (service.sorry_server && differs(*service.sorry_server)));
 }
 
@@ -32,7 +32,7 @@ SyncDaemons desired_sync(const model::Config& config, bool binds_late) {
     const auto& sync = config.sync;
     // A backup cannot use the connections of a service that exists only on the master.
     const auto is_everywhere = [binds_late](const auto& service) {
-        return service.active == model::Active::always && (binds_late || !service.is_proxied());
+        return service.active == model::Active::always && (binds_late || service.runs_on(model::Planes::ipvs));
     };
     if (!wants_sync(config) || std::ranges::none_of(config.services, is_everywhere) ||
         std::ranges::any_of(config.services, is_mixed))

@@ -85,8 +85,9 @@ std::string summary_of(const std::map<IpAddress, Preference>& levels) {
 bool adopts_connections(const model::Config& config) {
     const auto adopts = [](const model::VirtualService& service) {
         const auto bypasses = [](const model::RealServer& server) { return !is_nat(server.forward); };
-        return service.announce != model::Announce::never && service.scheduler == "mh" && !service.is_proxied() &&
-               service.protocol == model::Protocol::tcp && std::ranges::any_of(service.servers, bypasses);
+        return service.announce != model::Announce::never && service.scheduler == "mh" &&
+               service.runs_on(model::Planes::ipvs) && service.protocol == model::Protocol::tcp &&
+               std::ranges::any_of(service.servers, bypasses);
     };
     return config.announcing.sloppy_tcp && std::ranges::any_of(config.services, adopts);
 }

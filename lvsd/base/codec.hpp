@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Encodes the messages between lvsd and its workers. Boost.PFR finds the members of a struct, so a new member needs no
-// code here or in a protocol's wire.cpp. It does change the bytes: raise the protocol's kVersion.
+// code here or in a protocol's wire.cpp. It does change the bytes, and layout() with them. A protocol whose version is
+// not made from layout() must raise its kVersion.
 //
 //   number, enum      little-endian, in the size of its type      struct, pair, array   the members in their order
 //   bool              0 or 1                                      optional              a bool, then the value
@@ -25,6 +26,7 @@
 #include <utility>
 #include <variant>
 
+#include "lvsd/base/hash.hpp"
 #include "lvsd/base/wire_bytes.hpp"
 
 namespace lvs {
@@ -121,7 +123,47 @@ public:
         if (!is_valid(value)) in.refuse();
     }
 
+    // A hash of the types and the order of all that is encoded for a T. Names do not count.
+    template <class T>
+    [[nodiscard]] static std::uint64_t layout() {
+        if constexpr (requires(WireWriter & out, const T& value) { Rules::write(out, value); }) {
+            return hash_of("custom");
+        } else if constexpr (std::is_arithmetic_v<T> || std::is_enum_v<T>) {
+            return hash_of(std::same_as<T, bool> ? "bool" : "number") + sizeof(T);
+        } else if constexpr (std::same_as<T, Duration> || std::same_as<T, Time>) {
+            return hash_of("time");
+        } else if constexpr (std::same_as<T, std::string>) {
+            return hash_of("text");
+        } else if constexpr (std::same_as<T, IpAddress>) {
+            return hash_of("address");
+        } else if constexpr (kIsInstanceOf<T, std::optional> || kHasCount<T>) {
+            return layout_of<typename T::value_type>(hash_of(kHasCount<T> ? "list" : "optional"));
+        } else if constexpr (std::ranges::range<T>) {
+            return layout_of<typename T::value_type>(std::tuple_size_v<T>);
+        } else if constexpr (kIsInstanceOf<T, std::pair>) {
+            return layout_of<typename T::first_type, typename T::second_type>(hash_of("struct"));
+        } else if constexpr (kIsInstanceOf<T, std::variant>) {
+            return layout_of_variant<T>(std::make_index_sequence<std::variant_size_v<T>>());
+        } else {
+            return layout_of_struct<T>(std::make_index_sequence<boost::pfr::tuple_size_v<T>>());
+        }
+    }
+
 private:
+    template <class... Parts>
+    static std::uint64_t layout_of(std::uint64_t hash) {
+        ((hash = mixed(mixed(hash) + layout<std::remove_const_t<Parts>>())), ...);
+        return hash;
+    }
+    template <class T, std::size_t... I>
+    static std::uint64_t layout_of_variant(std::index_sequence<I...> /*all*/) {
+        return layout_of<std::variant_alternative_t<I, T>...>(hash_of("variant"));
+    }
+    template <class T, std::size_t... I>
+    static std::uint64_t layout_of_struct(std::index_sequence<I...> /*all*/) {
+        return layout_of<boost::pfr::tuple_element_t<I, T>...>(hash_of("struct"));
+    }
+
     template <class T>
     static constexpr bool kHasCount = kIsInstanceOf<T, std::vector> || kIsInstanceOf<T, std::map>;
 

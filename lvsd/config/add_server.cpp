@@ -25,8 +25,7 @@ RealServer usual_server(const VirtualService& service) {
 // the errors that have one concern the server.
 Result<void> validate_added(VirtualService service, const RealServer& server, std::span<const KindSpec> kinds) {
     constexpr Place kServer{1, 1};
-    Table keys;
-    if (service.has_routes()) keys = {{"routes", {}, {}}, {"late_binding", kServer, {kServer, {}}}};
+    const Table keys{{"late_binding", kServer, {kServer, {}}}};
     service.servers.clear();
     service.sorry_server.reset();
     Draft draft;
@@ -47,8 +46,10 @@ Result<void> validate_added(VirtualService service, const RealServer& server, st
 }
 
 Result<std::vector<Pool*>> pools_for(VirtualService& service, std::string_view name) {
-    if (!service.has_routes() && name.empty()) return {};
-    if (!service.has_routes()) return refuse_server(fmt::format("{} has no routes; leave out `--route`", service.name));
+    if (service.runs_on(Planes::layer4)) {
+        if (name.empty()) return {};
+        return refuse_server(fmt::format("{} has no routes; leave out `--route`", service.name));
+    }
     std::vector<Pool*> out;
     std::string names;
     for (auto& route : service.routes) {
@@ -145,12 +146,17 @@ Result<void> add_server(VirtualService& service, const Endpoint& address, std::o
             fmt::format("another route of {} has server {} with another weight", service.name, to_string(address)));
     if (count >= static_cast<std::size_t>(list_key.max))
         return refuse_server(fmt::format("{} has {} servers, and cannot have more", service.name, count));
-    if (service.has_routes() && address.port == 0)
+    if (!pools->empty() && address.port == 0)
         return refuse_server("a server of a route cannot have port 0, expected a port from 1 to 65535");
     if (auto valid = validate_added(service, server, kinds); !valid) return valid;
+    if (address.address.family() != service.family && !service.runs_on(kind_of(resolve_plane(service, true))))
+        return refuse_server(
+            fmt::format("a server of another IP version moves {} from IPVS to lvsd-proxy, which cuts its connections; "
+                        "add it in the file",
+                        service.name));
 
     if (is_new) service.servers.push_back(std::move(server));
-    if (service.has_routes()) join_pools(service, *pools, address);
+    if (!pools->empty()) join_pools(service, *pools, address);
     set_added_servers(service, std::move(settings));
     return {};
 }

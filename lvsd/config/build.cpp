@@ -29,19 +29,30 @@ public:
         if (!out.fields.given("persistence_prefix") || out.fields.is_wrong("persistence_prefix"))
             out.service.persistence_prefix = out.service.family == Family::ipv4 ? 32 : 128;
         settle(out.service.tunnel);
-        if (model::is_tcp_proxy(out.service) && !out.fields.given("routes") && !out.fields.given("stream_timeout"))
-            out.service.proxy.stream_timeout = {};
         if (out.fields.given("routes") && !out.fields.given("scheduler")) out.service.scheduler = Pool().scheduler;
         RouteValues(out.fields, files_, report_).read(out.service);
         const bool has_address = std::holds_alternative<Endpoint>(out.service.match);
         checks_.follow(has_address ? to_string(out.service.protocol) : "");
         out.checks = checks_.read(out.fields, where_).value_or(std::vector<CheckDraft>{});
         read_servers(out);
+        out.service.plane = plane_of(out);
+        if (out.service.runs_on(Planes::tcp) && !out.fields.given("stream_timeout"))
+            out.service.proxy.stream_timeout = {};
         take_group(out, groups_, report_);
         return out;
     }
 
 private:
+    static DataPlane plane_of(const ServiceDraft& draft) {
+        if (draft.fields.given("routes") && draft.routes.empty()) return HttpPlane{};  // they could not be read
+        const auto is_other = [&draft](const ServerDraft& each) {
+            return each.address_known && each.server.address.address.family() != draft.service.family;
+        };
+        const bool has_other =
+            std::ranges::any_of(draft.servers, is_other) || (draft.sorry_server && is_other(*draft.sorry_server));
+        return resolve_plane(draft.service, has_other);
+    }
+
     void read_match(ServiceDraft& out) {
         const auto& fields = out.fields;
         const bool one = fields.given("address");
@@ -153,6 +164,7 @@ private:
         const auto name = fmt::format("server in {}", where_);
         const auto fields = read_object(&out.server, model::server_members(), server, name, report_);
         settle(out.server.tunnel);
+        out.keys = plane_keys(model::server_members(), fields);
         out.checks = checks_.read(fields, name);
         return out;
     }
@@ -176,7 +188,7 @@ private:
             const auto& table = *out.route_tables.emplace_back(std::make_shared<const Value>(given));
             auto entry = default_route(out.service);
             auto fields = read_object(&entry, model::http_route_members(), table, where, report_);
-            RouteValues(fields, files_, report_).read(entry.route);
+            RouteValues(fields, files_, report_).read(entry);
             if (const auto* name = fields.get<std::string>("group"); name != nullptr && groups_.contains(*name))
                 entry.pool.group = groups_.at(*name);
             const auto checks = checks_.read(fields, where);
@@ -214,6 +226,7 @@ private:
         out = short_server_;
         const auto fields = read_object(&out.server, model::server_members(), value, name, report_);
         settle(out.server.tunnel);
+        out.keys = plane_keys(model::server_members(), fields);
         out.place = fields.place_of("address");
         if (fields.given("forward")) out.forward_known = !fields.is_wrong("forward");
         const auto address = fields.values.find("address");
@@ -267,12 +280,7 @@ private:
         server.host = std::get<std::string>(*name);
         server.is_srv = true;
         if (server.resolve == Resolve::never) server.resolve = Resolve::follow;
-        if (is_nat(server.forward) || service.service.is_proxied() || service.fields.given("routes")) return out;
-        report_.add(
-            out->place,
-            fmt::format("`srv` gives ports, but forward \"{}\" cannot change the port; use `address` with `resolve`",
-                        to_string(server.forward)));
-        return std::nullopt;
+        return out;
     }
 
     static void fill_address(ServerDraft& out, const std::optional<ParamValue>& address, const ServiceDraft& service) {

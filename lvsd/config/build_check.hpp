@@ -95,8 +95,7 @@ private:
         follow_service(spec.keys, out.check.params);
         if (complete && spec.validate)
             if (const auto valid = spec.validate(out.check.params); !valid)
-                report_.add(place_of_fault(fields, valid.error().context),
-                            fmt::format("{}: {}", name, valid.error().context));
+                report_.add_once(place_of_fault(fields, valid.error().context), {name, ": " + valid.error().context});
         return out;
     }
 
@@ -151,12 +150,13 @@ private:
     }
 
     void check_no_socket(const Fields& fields, const KindSpec& kind) {
-        for (const auto key : kSocketKeys)
-            if (fields.given(key))
+        const auto& rows = model::check_members();
+        for (const auto& row : rows.keys())
+            if (rows.access(row).scope.needs == Needs::socket && fields.given(row.key))
                 report_.add(
-                    fields.place_of(key),
-                    fmt::format("`{}` has no effect on a check of kind \"{}\", which sends no packets; remove it", key,
-                                kind.kind));
+                    fields.place_of(row.key),
+                    fmt::format("`{}` has no effect on a check of kind \"{}\", which sends no packets; remove it",
+                                row.key, kind.kind));
     }
 
     std::span<const KindSpec> kinds_;

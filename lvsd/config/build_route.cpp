@@ -31,9 +31,15 @@ Place RouteValues::place_of(std::string_view key, std::size_t item) const {
     return list != nullptr && item < list->size() ? (*list)[item].place : fields_.place_of(key);
 }
 
-void RouteValues::read(std::string_view key, FileText& file) {
-    if (!file.path.empty() && fields_.given(key))
-        file.text = files_.read(key, file.path, fields_.place_of(key), report_, kMaxPemFile);
+void RouteValues::read_files(const Members& members, void* object) {
+    for (const auto& row : members.keys()) {
+        const auto& access = members.access(row);
+        if (access.networks != nullptr) read(row.key, *access.networks(object));
+        if (row.type != ValueType::file || !fields_.given(row.key) || fields_.is_wrong(row.key)) continue;
+        auto file = std::get<FileText>(access.get(object).value());
+        file.text = files_.read(row.key, file.path, fields_.place_of(row.key), report_, kMaxPemFile);
+        access.set(object, file);
+    }
 }
 
 void RouteValues::read(std::string_view key, Networks& networks) {
@@ -81,15 +87,9 @@ void RouteValues::read_page(std::size_t item, Rules& rules, int also) {
         report_.add(place, fmt::format("`{}` names {}, but {}", kKey, in_quotes(source), page.error().context));
 }
 
-void RouteValues::read(Rules& rules, RouteSettings& settings, int also) {
-    read("allow", rules.allow);
-    read("deny", rules.deny);
-    read("rate_limit_except", rules.rate_limit.except);
+void RouteValues::read_pages(Rules& rules, int also) {
     for (std::size_t i = 0; i < rules.error_pages.size(); ++i)
         read_page(i, rules, also);
-    read("server_ca", settings.tls.ca);
-    read("server_client_certificate", settings.tls.certificate);
-    read("server_client_key", settings.tls.key);
 }
 
 void RouteValues::read_hosts(std::string_view key, std::vector<std::string>& hosts, bool may_have_port) {
@@ -104,17 +104,17 @@ void RouteValues::read_hosts(std::string_view key, std::vector<std::string>& hos
     }
 }
 
-void RouteValues::read(HttpRoute& route) {
+void RouteValues::read(RouteEntry& entry) {
+    auto& route = entry.route;
     read_hosts("host", route.match.hosts, route.match.exact_host);
     read_hosts("sni", route.match.snis, false);
-    read("client", route.match.clients);
-    read(route.rules, route.settings, fixed_status(route.action));
+    read_files(model::http_route_members(), &entry);
+    read_pages(route.rules, fixed_status(route.action));
 }
 
 void RouteValues::read(VirtualService& service) {
-    read("client_ca", service.tls.client_ca);
-    read("trusted_proxies", service.proxy.trusted_proxies);
-    read(service.proxy.rules, service.route_settings, kAnyStatus);
+    read_files(model::service_members(), &service);
+    read_pages(service.proxy.rules, kAnyStatus);
 }
 
 // ---- the servers of routes --------------------------------------------------------------------------------
@@ -184,7 +184,7 @@ void settle_route_checks(VirtualService& service, const std::vector<Check>& of_s
 std::map<ServerReference, const RealServer*> servers_by_reference(const VirtualService& service) {
     std::map<ServerReference, const RealServer*> out;
     for (const auto& server : service.servers)
-        if (service.has_routes()) out.emplace(ServerReference{server.host, server.address}, &server);
+        if (service.runs_on(Planes::layer7)) out.emplace(ServerReference{server.host, server.address}, &server);
     return out;
 }
 

@@ -19,6 +19,7 @@
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/schema.hpp"
+#include "lvsd/model/impact.hpp"
 #include "lvsd/model/model.hpp"
 #include "lvsd/model/states.hpp"
 
@@ -141,7 +142,8 @@ struct KeyChange {
     std::string part;  // "global", "server 10.0.0.1:80", "check", "route example.org/"; empty: the object itself
     std::string key;   // empty: the part as a whole
     std::string before, after;  // empty: not set, or not there
-    bool is_local = false;      // the directors of a cluster may have different values
+    Impact impact = Impact::visible;
+    bool is_local = false;  // the directors of a cluster may have different values
     bool needs_restart = false;
 };
 [[nodiscard]] std::string to_string(const KeyChange& change);  // "check: port: 80 -> 8080"
@@ -166,6 +168,7 @@ struct Section {
     std::string_view doc;
     std::span<const KeySpec> keys;
     std::string_view keys_of = {};  // the section that describes these keys; empty: this one
+    std::string_view title = {};    // for a value of a key: "A server"; empty: it is a table of the file
 };
 [[nodiscard]] std::span<const Section> sections();
 // JSON Schema (draft 2020-12) for editors and CI: keys, types, ranges, defaults; not the cross checks.

@@ -50,15 +50,16 @@ void append(std::string& out, std::string_view what, const NameChanges& changes)
     if (count > kMaxNamed) out += fmt::format(" and {} more", count - kMaxNamed);
 }
 
-void compare_part(std::vector<KeyChange>& out, const std::string& part, const FlatSettings::mapped_type& before,
-                  const FlatSettings::mapped_type& after, Audience reader) {
+void compare_part(std::vector<KeyChange>& out, const std::string& part, const std::map<std::string, Setting>& before,
+                  const std::map<std::string, Setting>& after, Audience reader) {
     auto all = before;
     all.insert(after.begin(), after.end());
     for (const auto& [key, setting] : all) {
         const auto text_in = [&name = key](const auto& settings) {
             return settings.contains(name) ? settings.at(name).text : std::string();
         };
-        KeyChange change{part, key, text_in(before), text_in(after), setting.is_local, setting.needs_restart};
+        KeyChange change{
+            part, key, text_in(before), text_in(after), setting.impact, setting.is_local, setting.needs_restart};
         if (change.before == change.after) continue;
         for (auto* text : {&change.before, &change.after})
             if (reader > setting.audience && !text->empty()) *text = kHidden;
@@ -73,7 +74,7 @@ bool has_same_singletons(const Config& before, const Config& after) {
 }
 
 // '{ kind = "tcp", port = 81 }'
-std::string table_text(const FlatSettings::mapped_type& settings, Audience reader) {
+std::string table_text(const std::map<std::string, Setting>& settings, Audience reader) {
     std::string out;
     for (const auto& [key, setting] : settings)
         out +=
@@ -91,58 +92,46 @@ std::vector<KeyChange> compare_flat(const T* old_object, const T& new_object, st
         auto after = flat_settings(new_object, kinds, Style::full);
         for (const auto& [part, settings] : before)
             if (const auto found = after.extract(part))
-                compare_part(out, part, settings, found.mapped(), reader);
+                compare_part(out, part, settings.keys, found.mapped().keys, reader);
             else
-                out.push_back({.part = part, .key = "", .before = part, .after = ""});
+                out.push_back({.part = part, .key = "", .before = part, .after = "", .impact = settings.impact});
         if (after.empty()) return out;
     }
     for (const auto& [part, settings] : flat_settings(new_object, kinds, Style::brief))
         if (!before.contains(part))
-            out.push_back({.part = part, .key = "", .before = "", .after = table_text(settings, reader)});
+            out.push_back({.part = part,
+                           .key = "",
+                           .before = "",
+                           .after = table_text(settings.keys, reader),
+                           .impact = settings.impact});
     return out;
 }
 
-// Finds the keys that name the same files as before, with another content.
-struct FileChanges {
-    void compare(std::string key, const FileText& before, const FileText& after) {
-        if (before.path == after.path && before != after) add(std::move(key));
+// Finds the keys that name the same files as before, with another content. It skips the values that `after` inherits.
+void compare_files(std::vector<KeyChange>& out, const std::string& part, const Members& members, const void* before,
+                   const void* after, const void* inherited) {
+    for (const auto& row : members.keys()) {
+        const auto& access = members.access(row);
+        if (access.has_other_content == nullptr || !access.has_other_content(before, after)) continue;
+        if (access.get(after) == access.get(inherited)) continue;
+        out.push_back({part, std::string(row.key), "the former file", "the changed file", access.impact.value()});
     }
-    void compare(std::string key, const Networks& before, const Networks& after) {
-        if (before.written == after.written && before != after) add(std::move(key));
-    }
-    void compare(const Rules& before, const Rules& after) {
-        compare("allow", before.allow, after.allow);
-        compare("deny", before.deny, after.deny);
-        compare("rate_limit_except", before.rate_limit.except, after.rate_limit.except);
-        if (before.error_pages == after.error_pages && before.pages != after.pages) add("error_pages");
-    }
-    void compare(const ServerTls& before, const ServerTls& after) {
-        compare("server_ca", before.ca, after.ca);
-        compare("server_client_certificate", before.certificate, after.certificate);
-        compare("server_client_key", before.key, after.key);
-    }
-    void compare(const VirtualService& before, const VirtualService& after) {
-        compare("client_ca", before.tls.client_ca, after.tls.client_ca);
-        compare("trusted_proxies", before.proxy.trusted_proxies, after.proxy.trusted_proxies);
-        compare(before.proxy.rules, after.proxy.rules);
-        compare(before.route_settings.tls, after.route_settings.tls);
-        std::map<std::string, const HttpRoute*> former;
-        for (const auto& route : before.routes)
-            former.emplace("route " + name_of(route), &route);
-        for (const auto& route : after.routes) {
-            const auto found = former.find(part = "route " + name_of(route));
-            if (found == former.end()) continue;
-            compare("client", found->second->match.clients, route.match.clients);
-            compare(found->second->rules, route.rules);
-            if (route.settings.tls != after.route_settings.tls)
-                compare(found->second->settings.tls, route.settings.tls);
-        }
-    }
-    void add(std::string key) { out.push_back({part, std::move(key), "the former file", "the changed file"}); }
+}
 
-    std::vector<KeyChange>& out;
-    std::string part{};
-};
+void compare_files(std::vector<KeyChange>& out, const VirtualService& before, const VirtualService& after) {
+    compare_files(out, "", model::service_members(), &before, &after, model::service_members().defaults());
+    std::map<std::string, const HttpRoute*> former;
+    for (const auto& route : before.routes)
+        former.emplace(name_of(route), &route);
+    const auto usual = default_route(after);
+    for (const auto& route : after.routes) {
+        const auto found = former.find(name_of(route));
+        if (found == former.end() || *found->second == route) continue;
+        const auto old_entry = entry_of(before, *found->second);
+        const auto new_entry = entry_of(after, route);
+        compare_files(out, "route " + found->first, model::http_route_members(), &old_entry, &new_entry, &usual);
+    }
+}
 
 }  // namespace
 
@@ -153,7 +142,7 @@ std::vector<KeyChange> changed_keys(const VirtualRouter* before, const VirtualRo
 std::vector<KeyChange> changed_keys(const VirtualService* before, const VirtualService& after,
                                     std::span<const KindSpec> kinds, Audience reader) {
     auto out = compare_flat(before, after, kinds, reader);
-    if (before != nullptr) FileChanges{out}.compare(*before, after);
+    if (before != nullptr) compare_files(out, *before, after);
     return out;
 }
 std::vector<KeyChange> changed_keys(const Config& before, const Config& after, Audience reader) {

@@ -6,6 +6,34 @@
 #include "lvsd/config/value.hpp"
 
 namespace lvs::config {
+namespace {
+
+std::set<std::string> group_names(const ServiceDraft& draft) {
+    const auto listed_names = draft.fields.get_or("groups", std::vector<std::string>());
+    std::set<std::string> out(listed_names.begin(), listed_names.end());
+    for (const auto& pool : draft.service.pools)
+        out.insert(pool.group.name);
+    return out;
+}
+
+void warn_of_unshared_limits(const Draft& draft, Report& report) {
+    std::map<std::string, std::size_t> users;
+    for (const auto& each : draft.services)
+        for (const auto& name : group_names(each))
+            ++users[name];
+    const auto has_limit = [](const ServerDraft& each) { return each.server.upper_threshold != 0; };
+    for (const auto& each : draft.services) {
+        if (!each.service.runs_on(Planes::ipvs) || std::ranges::none_of(each.servers, has_limit)) continue;
+        for (const auto& name : group_names(each))
+            if (users.at(name) > 1)
+                report.warn(each.fields.place_of("groups"),
+                            fmt::format("{} services use [server_group.{}], but IPVS counts `upper_threshold` for each "
+                                        "service alone; divide the limit, or see `forward = \"proxy\"`",
+                                        users.at(name), name));
+    }
+}
+
+}  // namespace
 
 ServerGroups read_groups(const Value& root) {
     ServerGroups out;
@@ -29,7 +57,7 @@ void take_group(ServiceDraft& draft, const ServerGroups& groups, Report& report)
     if (group.persistence && group.persistence != draft.service.persistence)
         report.add(draft.fields.place_of("persistence"),
                    fmt::format("[server_group.{}] has another `persistence`; remove one of them", group.name));
-    if (needs_proxy(draft.service))
+    if (draft.service.runs_on(Planes::proxy))
         draft.service.group = group;
     else if (group.persistence || group.queue_timeout)
         report.warn(draft.fields.place_of("groups"),
@@ -40,6 +68,7 @@ void take_group(ServiceDraft& draft, const ServerGroups& groups, Report& report)
 
 // A client has one entry for the group. A user that lacks the server in it would replace it.
 void validate_groups(const Draft& draft, Report& report) {
+    warn_of_unshared_limits(draft, report);
     using Servers = std::set<ServerReference>;
     std::map<std::pair<std::string, Family>, std::pair<Servers, Place>> first_users;
     for (const auto& each : draft.services) {

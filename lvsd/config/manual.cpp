@@ -5,7 +5,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <array>
+#include <tuple>
 
 #include "lvsd/config/value.hpp"
 
@@ -156,10 +156,6 @@ ReadWritePaths=/var/log/lvsd\-notify
 .fi
 )";
 
-// Sections that are values of keys; the others are tables of the file.
-constexpr std::array<std::string_view, 8> kInline{"server", "check", "address", "peer",
-                                                  "route",  "rule",  "track",   "http_route"};
-
 // Escapes plain text for roff, and makes `x` bold.
 std::string roff(std::string_view text) {
     std::string out;
@@ -219,15 +215,8 @@ std::string names_of(std::span<const KeySpec> keys) {
     return out;
 }
 
-bool is_inline(std::string_view section) {
-    return std::ranges::find(kInline, section) != kInline.end();
-}
-
-std::string title_of(std::string_view section) {
-    if (!is_inline(section)) return fmt::format("[{}]", section);
-    if (section == "route") return "An IP route";
-    if (section == "http_route") return "A route of a service";
-    return fmt::format("{} {}", section == "address" ? "An" : "A", section);
+std::string title_of(const Section& section) {
+    return section.title.empty() ? fmt::format("[{}]", section.name) : std::string(section.title);
 }
 
 // The keys of a section that another one describes.
@@ -236,7 +225,7 @@ std::string keys_from(const Section& section) {
     std::vector<KeySpec> missing;
     for (const auto& key : base->keys)
         if (std::ranges::find(section.keys, key.key, &KeySpec::key) == section.keys.end()) missing.push_back(key);
-    const auto owner = is_inline(base->name) ? fmt::format("a {}", base->name) : title_of(base->name);
+    const auto owner = base->title.empty() ? title_of(*base) : fmt::format("a {}", base->name);
     const auto without = missing.empty() ? "" : fmt::format(", without {}", names_of(missing));
     return roff(fmt::format("The keys are those of {}{}.", owner, without)) + "\n";
 }
@@ -255,7 +244,11 @@ std::string keys_in(const Section& section) {
 }
 
 bool is_same(const KeySpec& a, const KeySpec& b) {
-    return a.key == b.key && a.doc == b.doc && default_of(a) == default_of(b) && expectation(a) == expectation(b);
+    const auto facts = [](const KeySpec& key) {
+        return std::tie(key.key, key.doc, key.type, key.required, key.fallback, key.otherwise, key.min, key.max,
+                        key.step, key.chars);
+    };
+    return facts(a) == facts(b) && std::ranges::equal(a.choices, b.choices);
 }
 
 // The keys of a kind. Keys that an earlier kind has too are only named.
@@ -297,7 +290,7 @@ std::string manual(std::span<const KindSpec> kinds) {
     std::string out(kHead);
     out += ".SH \"KEYS BEFORE THE FIRST TABLE\"\n" + entries(top_keys());
     for (const auto& section : sections())
-        out += fmt::format(".SH \"{}\"\n{}\n{}", roff(title_of(section.name)), roff(section.doc), keys_in(section));
+        out += fmt::format(".SH \"{}\"\n{}\n{}", roff(title_of(section)), roff(section.doc), keys_in(section));
     out += ".SH \"KINDS OF CHECKS\"\n";
     for (std::size_t i = 0; i < kinds.size(); ++i)
         out += fmt::format(".SS {}\n{}\n{}", roff(kinds[i].kind), roff(kinds[i].doc), keys_of(kinds, i));

@@ -60,9 +60,10 @@ using Settings = std::vector<std::pair<std::string_view, std::string>>;  // keys
 // The printed value of a key without a member; empty: the key is left out.
 using Plain = std::function<std::string(std::string_view key)>;
 
-// `is_shared`: as the directors compare them, so without local settings.
+// `is_shared`: as the directors compare them, so without local settings. With `service`, a key that does not apply to
+// it is left out while it has its default.
 Settings values_of(const Members& members, const void* object, const void* defaults, const Plain& plain,
-                   Style style = Style::full, bool is_shared = false) {
+                   Style style = Style::full, bool is_shared = false, const VirtualService* service = nullptr) {
     Settings out;
     for (const auto& key : members.keys()) {
         const auto& access = members.access(key);
@@ -74,7 +75,8 @@ Settings values_of(const Members& members, const void* object, const void* defau
         if (access.matters != nullptr && !access.matters(object)) continue;
         const auto value = access.get(object);
         if (!value || is_absent(key, *value)) continue;
-        const bool is_brief = access.brief || (style == Style::brief && !key.required);
+        const bool is_unused = service != nullptr && !access.scope.includes(*service);
+        const bool is_brief = access.brief || is_unused || (style == Style::brief && !key.required);
         if (is_brief && value == access.get(defaults)) continue;
         const auto* list = key.may_be_single ? std::get_if<std::vector<std::string>>(&*value) : nullptr;
         if (list != nullptr && list->size() == 1)
@@ -261,8 +263,11 @@ public:
         };
         for (const auto& server : service.servers)
             add_server("server " + written_address(server), server, !shared);
-        if (const auto& sorry = service.sorry_server)
-            add_server("sorry server " + written_address(*sorry), *sorry, true);
+        if (const auto& sorry = service.sorry_server) {
+            const auto part = "sorry server " + written_address(*sorry);
+            add_server(part, *sorry, true);
+            out[part].impact = Impact::visible;
+        }
         if (service.added_servers) add_server("servers of `lvsctl server add`", *service.added_servers, true);
         const auto servers = servers_by_reference(service);
         const auto usual = default_route(service);
@@ -340,12 +345,14 @@ private:
     // `inherited` replaces the defaults of the members in the brief style.
     void add_flat(FlatSettings& out, const std::string& part, const Members& members, const void* object,
                   const Plain& plain = none, const void* inherited = nullptr) {
-        auto& settings = out[part];
+        out[part].impact = members.impact();
+        auto& settings = out[part].keys;
         const auto* defaults = is_brief() && inherited != nullptr ? inherited : members.defaults();
         for (auto& [key, text] : values_of(members, object, defaults, plain, style_)) {
-            const auto& row = *std::ranges::find(members.keys(), key, &KeySpec::key);
+            const auto& row = *members.find(key);
             const auto& access = members.access(row);
-            settings[std::string(key)] = {std::move(text), row.audience(), access.local, access.needs_restart};
+            settings[std::string(key)] = {std::move(text), row.audience(), access.impact.value_or(members.impact()),
+                                          access.local, access.needs_restart};
         }
     }
 
@@ -359,8 +366,9 @@ private:
             for (const auto& [key, value] : checks[i].params) {
                 if (const auto usual = defaults.find(key); usual != defaults.end() && usual->second == value) continue;
                 const auto row = std::ranges::find(rows, std::string_view(key), &KeySpec::key);
-                out[part][key] = {std::visit(ValuePrinter{}, value),
-                                  row != rows.end() ? row->audience() : Audience::nobody};
+                out[part].keys[key] = {std::visit(ValuePrinter{}, value),
+                                       row != rows.end() ? row->audience() : Audience::nobody,
+                                       model::check_members().impact()};
             }
         }
     }
@@ -428,8 +436,8 @@ private:
         VirtualService defaults;
         defaults.persistence_prefix = service.family == Family::ipv4 ? 32 : 128;
         defaults.on_failure = model::usual_on_failure(service, templates_expire_);
-        if (model::is_tcp_proxy(service)) defaults.proxy.stream_timeout = {};
-        if (service.has_routes()) defaults.scheduler = Pool().scheduler;
+        if (service.runs_on(Planes::tcp)) defaults.proxy.stream_timeout = {};
+        if (service.runs_on(Planes::layer7)) defaults.scheduler = Pool().scheduler;
         return defaults;
     }
 
@@ -474,7 +482,7 @@ private:
     void print(const VirtualService& service) {
         const auto defaults = defaults_for(service);
         const auto plain = [this, &service](std::string_view key) { return part_of_service(service, key); };
-        auto values = values_of(model::service_members(), &service, &defaults, plain, style_);
+        auto values = values_of(model::service_members(), &service, &defaults, plain, style_, false, &service);
         section({"virtual_service", service.name}, without_keys_of(service.group, std::move(values)));
     }
 
@@ -492,8 +500,8 @@ private:
             return toml_list(addresses_of(service), toml_text_of<Endpoint>);
         if (key.starts_with("check") && share_checks(service)) return checks_of(service.servers.front().checks, key);
         if (key == "groups" && !service.group.name.empty()) return fmt::format("[{}]", toml_text(service.group.name));
-        if (key == "routes" && service.has_routes()) return routes_of(service);
-        if (key == "servers" && !service.has_routes()) return servers_of(service);
+        if (key == "routes" && service.runs_on(Planes::layer7)) return routes_of(service);
+        if (key == "servers" && service.runs_on(Planes::layer4)) return servers_of(service);
         if (key == "sorry_server" && service.sorry_server)
             return server(service, *service.sorry_server, &service.sorry_server->checks);
         if (key == "added_servers" && service.added_servers && !is_shared_) return added_servers_of(service);
@@ -507,7 +515,8 @@ private:
         const auto plain = [&](std::string_view key) {
             return key == "checks" ? toml_list(checks, [this](const Check& check) { return print(check); }) : "";
         };
-        return inline_table(values_of(model::server_members(), &*service.added_servers, &defaults, plain, style_));
+        return inline_table(
+            values_of(model::server_members(), &*service.added_servers, &defaults, plain, style_, false, &service));
     }
 
     std::string routes_of(const VirtualService& service) {
@@ -563,7 +572,8 @@ private:
             if (key == (server.is_srv ? "srv" : "address")) return toml_text(written_address(server));
             return key.starts_with("check") && checks != nullptr ? checks_of(*checks, key, overrides) : "";
         };
-        auto values = values_of(model::server_members(), &server, &defaults, plain, style_);
+        auto values = values_of(model::server_members(), &server, &defaults, plain, style_, false,
+                                is_shared_ ? nullptr : &service);
         std::erase_if(values, [&server](const auto& each) { return server.is_srv && each.first == "weight"; });
         return is_brief() && values.size() == 1 && !server.is_srv ? values.front().second : inline_table(values);
     }

@@ -140,8 +140,8 @@ void report_error(const KeySpec& key, const Value& value, Report& report, std::s
     std::string hint;
     const auto* text = std::get_if<std::string>(&value.data);
     if (text) hint = suggest_value(*text, key.choices);
-    report.add(value.place,
-               fmt::format("`{}` {} {}, expected {}{}", key.key, verb, show(value), expectation(key), hint));
+    report.add_once(value.place, {"", fmt::format("`{}` {} {}", key.key, verb, show(value)),
+                                  fmt::format(", expected {}{}", expectation(key), hint)});
 }
 
 struct Count {
@@ -278,8 +278,8 @@ void complain_unknown(const Entry& entry, std::string_view where, std::span<cons
     if (is_plain && std::holds_alternative<Table>(entry.value.data))
         hint += "; put a name that contains a dot in quotes";
     // A word that is nearly a key is no secret.
-    report.add(entry.place, fmt::format("{} has an unknown key `{}`{}", where, entry.key, hint),
-               is_plain ? Audience::admins : Audience::everybody);
+    report.add_once(entry.place, {std::string(where), fmt::format(" has an unknown key `{}`", entry.key), hint},
+                    is_plain ? Audience::admins : Audience::everybody);
 }
 
 }  // namespace
@@ -412,7 +412,8 @@ private:
     void require(std::span<const KeySpec> keys) {
         for (const auto& key : keys)
             if (key.required && !out_.given(key.key))
-                report_.add(out_.place, fmt::format("{} has no `{}`, expected {}", where_, key.key, expectation(key)));
+                report_.add_once(out_.place, {std::string(where_),
+                                              fmt::format(" has no `{}`, expected {}", key.key, expectation(key))});
     }
 
     static const KeySpec* find_key(std::span<const KeySpec> keys, std::string_view name) {

@@ -68,7 +68,7 @@ private:
     }
 
     std::nullopt_t report_error(const std::string& what) {
-        report_.add(place_, fmt::format("{}: {}", where_, what));
+        report_.add_once(place_, {std::string(where_), ": " + what});
         return std::nullopt;
     }
 

@@ -15,7 +15,6 @@ namespace {
 
 constexpr std::size_t kMaxShown = 48;
 constexpr std::size_t kMaxCompared = 64;  // bounds the cost of edit_distance()
-constexpr std::string_view kNearest = "; the nearest keys are ";
 
 // Damerau-Levenshtein distance: two swapped neighbours count as one typing error.
 std::size_t edit_distance(std::string_view a, std::string_view b) {
@@ -42,16 +41,6 @@ std::size_t remoteness(std::string_view written, std::string_view key) {
     key = key.substr(0, kMaxCompared);
     const bool is_part = std::min(written.size(), key.size()) >= 3 && (key.contains(written) || written.contains(key));
     return (is_part ? 0 : 100) + 100 * edit_distance(written, key) / std::max(written.size(), key.size());
-}
-
-// Returns the part of a message that identifies duplicates. An error in [service_defaults] is found once for each
-// service. These messages differ only in the name of the service and in the list of expected keys.
-std::string essence(std::string_view message) {
-    const auto begin = message.find('[');
-    const auto name = begin == 0 || (begin != std::string_view::npos && message.substr(0, begin).ends_with(" in "));
-    const auto end = name ? message.find("] ") : std::string_view::npos;
-    if (end != std::string_view::npos) message.remove_prefix(end);
-    return std::string(message.substr(0, std::min(message.find(", expected one of"), message.find(kNearest))));
 }
 
 }  // namespace
@@ -113,7 +102,7 @@ std::string hint_for_key(std::string_view written, std::span<const std::string_v
     std::vector<std::string_view> nearest;
     for (std::size_t i = 0; i < std::min<std::size_t>(ranked.size(), 3); ++i)
         nearest.push_back(ranked[i].second);
-    return fmt::format("{}{}", kNearest, listed(nearest, '`'));
+    return "; the nearest keys are " + listed(nearest, '`');
 }
 
 std::string listed(std::span<const std::string_view> names, char quote) {
@@ -134,19 +123,28 @@ std::string Report::where(Place place, Place from) const {
 }
 
 void Report::add(Place place, std::string message, Audience audience) {
+    add_once(place, {"", std::move(message)}, audience);
+}
+
+bool Report::has_error_at(Place place) const {
+    const auto next = reported_.lower_bound({place, ""});
+    return next != reported_.end() && next->first == place;
+}
+
+void Report::add_once(Place place, const Parts& message, Audience audience) {
     if (full()) {
         ++suppressed_;
         return;
     }
-    if (!reported_.emplace(place, essence(message)).second) {
+    if (!reported_.emplace(place, message.fault).second) {
         ++repeated_;
         return;
     }
-    diagnostics_.push_back({place, std::move(message) + suffix_, audience});
+    diagnostics_.push_back({place, message.table + message.fault + message.hint + suffix_, audience});
 }
 
 void Report::warn(Place place, std::string message) {
-    if (warned_.emplace(place, essence(message)).second) warnings_.push_back({place, std::move(message) + suffix_});
+    if (warned_.emplace(place, message).second) warnings_.push_back({place, std::move(message) + suffix_});
 }
 
 std::vector<Diagnostic> Report::sorted(std::vector<Noted>& notes) const {

@@ -176,10 +176,10 @@ Schema named(const Schema& each) {
 
 // The schema of one kind of check: the common keys, with `kind` fixed, and the kind's own keys.
 Schema check_of(const KindSpec& kind) {
-    std::vector<KeySpec> keys(model::check_members().keys().begin(), model::check_members().keys().end());
-    if (!kind.has_socket)
-        std::erase_if(keys,
-                      [](const KeySpec& key) { return std::ranges::find(kSocketKeys, key.key) != kSocketKeys.end(); });
+    const auto& rows = model::check_members();
+    std::vector<KeySpec> keys;
+    for (const auto& key : rows.keys())
+        if (kind.has_socket || rows.access(key).scope.needs != Needs::socket) keys.push_back(key);
     for (auto& key : keys)
         if (key.key == "kind") {
             key.type = ValueType::choice;

@@ -99,11 +99,11 @@ std::span<const Section> sections() {
                 model::service_members().keys()},
         Section{"server",
                 "A real server, in `servers` and `sorry_server`: its address as a string, or a table with these keys.",
-                model::server_members().keys()},
+                model::server_members().keys(), "", "A server"},
         Section{"check",
                 "A health check, in `check` and `checks`: the name of a kind as a string, or a table with these keys "
                 "and those of its kind.",
-                model::check_members().keys()},
+                model::check_members().keys(), "", "A check"},
         Section{"notify",
                 "Programs that lvsd runs for events. For each router, service and server they run one after the other, "
                 "in the order of the events.",
@@ -136,24 +136,24 @@ std::span<const Section> sections() {
         Section{"address",
                 "A virtual address: a string (\"192.0.2.10/24\", \"192.0.2.10/24 dev eth1\"), or a table with "
                 "these keys.",
-                model::address_members().keys()},
+                model::address_members().keys(), "", "An address"},
         Section{"peer", "A director in `peers`: its address as a string, or a table with these keys.",
-                model::peer_members().keys()},
+                model::peer_members().keys(), "", "A peer"},
         Section{"route",
                 "A route: a string such as \"198.51.100.0/24 via 192.0.2.1 table 100\" or "
                 "\"blackhole 203.0.113.0/24\", or a table with these keys.",
-                model::route_members().keys()},
+                model::route_members().keys(), "", "An IP route"},
         Section{"rule",
                 "A routing rule: a string such as \"from 192.0.2.10 table 100 priority 1000\", or a table with "
                 "these keys.",
-                model::rule_members().keys()},
+                model::rule_members().keys(), "", "A rule"},
         Section{"track",
                 "In `track`: the name of a tracker as a string, a string such as \"uplink weight -20\", or a "
                 "table with these keys.",
-                model::track_members().keys()},
+                model::track_members().keys(), "", "A track"},
         Section{"http_route",
                 "A route, in `routes` of a virtual service. It has servers, `redirect`, `respond` or `webroot`.",
-                model::http_route_members().keys()},
+                model::http_route_members().keys(), "", "A route of a service"},
     };
     return kSections;
 }

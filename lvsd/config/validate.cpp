@@ -39,7 +39,7 @@ public:
             report_.add(draft.fields.place_of("one_packet"),
                         fmt::format("`one_packet` needs `protocol = \"udp\"`, but `protocol` is \"{}\"",
                                     to_string(draft.service.protocol)));
-        validate_routes(draft, report_);
+        validate_plane(draft, report_);
         check_servers(draft);
     }
 
@@ -77,7 +77,7 @@ private:
     }
 
     void check_address(const ServiceDraft& draft, const Endpoint& endpoint, Place place) {
-        const bool is_proxied = draft.service.is_proxied() || draft.fields.given("routes");
+        const bool is_proxied = draft.service.runs_on(Planes::proxy);
         if (endpoint.address.is_unspecified() && !is_proxied && !draft.fields.is_wrong("forward"))
             report_.add(place, "IPVS cannot serve all addresses; write one address, or set `forward = \"proxy\"`");
         if (endpoint.address.is_unspecified() && draft.service.announce != Announce::never)
@@ -221,7 +221,7 @@ private:
         const auto& service = draft.service;
         const auto* servers = draft.fields.table ? find(*draft.fields.table, "servers") : nullptr;
         const auto* list = servers ? std::get_if<List>(&servers->value.data) : nullptr;
-        if (!draft.fields.given("routes") && !draft.sorry_server &&
+        if (service.runs_on(Planes::layer4) && !draft.sorry_server &&
             (servers == nullptr || (list != nullptr && list->empty())))
             report_.warn(
                 draft.fields.place,
@@ -277,7 +277,8 @@ private:
         if (server.server.host.empty() && is_unusable)
             report_.add(place,
                         fmt::format("{} cannot be a server, expected a unicast address", to_string(address.address)));
-        if (server.forward_known && !draft.service.is_proxied()) check_forward(draft.service, server.server, place);
+        if (server.forward_known && draft.service.runs_on(Planes::ipvs))
+            check_forward(draft.service, server.server, place);
         if (server.checks && address.port == 0) check_ports(*server.checks);
         check_sources(address.address, server.checks ? *server.checks : draft.checks);
         check_limits(server.server, place);
@@ -308,6 +309,11 @@ private:
         if (server.forward == Forward::proxy)
             return report_.add(place,
                                "`forward = \"proxy\"` works only for a whole service; set it there, or remove it");
+        if (server.is_srv && !is_nat(server.forward))
+            return report_.add(
+                place, fmt::format(
+                           "`srv` gives ports, but forward \"{}\" cannot change the port; use `address` with `resolve`",
+                           to_string(server.forward)));
         const auto family = server.address.address.family();
         if (family != service.family && server.forward != Forward::tun && server.forward != Forward::fullnat)
             report_.add(place, fmt::format("server {} is {}, but its service is {}, expected an {} address, or "
@@ -391,7 +397,7 @@ void check_metrics_port(const Draft& draft, Report& report) {
     const auto* metrics = std::get_if<Endpoint>(&draft.config.metrics.listen);
     if (metrics == nullptr) return;
     for (const auto& each : draft.services) {
-        if (!needs_proxy(each.service)) continue;
+        if (kind_of(with_stock_module(each.service.plane)) == Planes::ipvs) continue;
         for (const auto& address : addresses_of(each.service))
             if (model::overlap(address, *metrics))
                 report.add(each.fields.place_of(each.fields.given("address") ? "address" : "addresses"),
@@ -444,6 +450,8 @@ void validate(const Draft& draft, std::span<const KindSpec> kinds, Report& repor
     validate_groups(draft, report);
     validate_via(draft, kinds, report);
     validate_load(draft, kinds, report);
+    for (const auto& service : draft.services)
+        validate_key_scopes(service, report);
 }
 
 }  // namespace lvs::config

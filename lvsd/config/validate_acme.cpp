@@ -36,8 +36,8 @@ void check_challenge_port(const Draft& draft, const ServiceDraft& own, Report& r
     };
     for (const auto& each : draft.services) {
         const auto& other = each.service;
-        const bool answers = other.has_routes() && !other.passes_tls() && !other.ends_tls() &&
-                             other.late_binding != model::LateBindingMode::on;
+        const bool answers =
+            other.runs_on(Planes::http) && !other.ends_tls() && other.late_binding != model::LateBindingMode::on;
         if (!answers && other.protocol == Protocol::tcp && std::ranges::any_of(addresses_of(other), is_wanted))
             report.warn(own.fields.place_of("acme"),
                         fmt::format("[virtual_service.{}] has port 80 and cannot answer the certificate authority; "
@@ -63,7 +63,7 @@ void settle_section(model::Acme& out, const Fields& fields, Report& report) {
 
 void validate_acme(const Draft& draft, Report& report) {
     for (const auto& each : draft.services) {
-        if (!each.service.acme || !each.service.has_routes()) continue;
+        if (!each.service.acme || !each.service.runs_on(Planes::http)) continue;
         check_acme_hosts(draft.config.acme, each, report);
         check_challenge_port(draft, each, report);
     }

@@ -40,7 +40,7 @@ void check_full_nat(const ServiceDraft& draft, Report& report) {
     const auto& fields = draft.fields;
     const bool is_whole = service.forward == Forward::fullnat;
     const bool has_header =
-        is_whole && !service.has_routes() && service.proxy.proxy_protocol != model::ProxyProtocol::off;
+        is_whole && service.runs_on(Planes::layer4) && service.proxy.proxy_protocol != model::ProxyProtocol::off;
     // Where IPVS cannot serve the service, lvsd-proxy must be able to.
     const auto addresses = addresses_of(service);
     const bool suits_proxy = service.protocol == Protocol::tcp && !addresses.empty() &&
@@ -59,7 +59,7 @@ void check_full_nat(const ServiceDraft& draft, Report& report) {
         const bool is_full = each.server.forward == Forward::fullnat;
         const auto name = to_string(each.server.address);
         is_used |= is_full;
-        if (has_header && !is_full)
+        if (kernel_header_of(service.plane) != ProxyProtocol::off && !is_full)
             report.add(each.place, fmt::format("server {} would get no PROXY header; remove its `forward`", name));
         if ((is_full || is_whole) && each.server.address.address.family() != service.family &&
             !(is_whole && suits_proxy))

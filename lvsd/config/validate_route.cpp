@@ -14,19 +14,9 @@
 namespace lvs::config {
 namespace {
 
-using namespace std::string_view_literals;
-
 // lvsd-proxy writes these headers itself, because they say where a message ends.
 constexpr std::array<std::string_view, 7> kFraming{"connection", "content-length",    "keep-alive", "proxy-connection",
                                                    "te",         "transfer-encoding", "upgrade"};
-constexpr std::array kOfPassedTls{"name"sv,  "sni"sv,    "client"sv,     "priority"sv,        "scheduler"sv,
-                                  "allow"sv, "deny"sv,   "rate_limit"sv, "rate_limit_zone"sv, "rate_limit_except"sv,
-                                  "check"sv, "checks"sv, "group"sv,      "servers"sv};
-constexpr std::array kOfServerTls{"server_verify"sv, "server_name"sv, "server_ca"sv, "server_client_certificate"sv,
-                                  "server_client_key"sv};
-constexpr std::array kOfServers{"server_protocol"sv, "timeout"sv,        "max_body"sv,  "hash_by"sv,
-                                "server_tls"sv,      "sticky_cookie"sv,  "scheduler"sv, "set_headers"sv,
-                                "add_headers"sv,     "remove_headers"sv, "check"sv,     "checks"sv};
 
 bool is_header_name(std::string_view name) {
     return !name.empty() && consists_of(name, "A-Za-z0-9_.-");
@@ -113,6 +103,14 @@ public:
     }
 
 private:
+    // The keys of this table whose rows have this condition.
+    std::vector<std::string_view> keys_that(Needs condition) const {
+        std::vector<std::string_view> out;
+        const auto& rows = model::http_route_members();
+        for (const auto& row : rows.keys())
+            if (rows.access(row).scope.needs == condition && fields_.given(row.key)) out.push_back(row.key);
+        return out;
+    }
     std::string_view scheduler_of(const HttpRoute& route) const {
         const auto* pool = pool_of(service_, route);
         return pool != nullptr ? pool->scheduler : service_.scheduler;
@@ -171,12 +169,13 @@ private:
     }
 
     void check_server_tls(const ServerTls& tls) {
-        for (const auto key : kOfServerTls)
+        for (const auto key : keys_that(Needs::server_tls))
             if (!tls.is_on && !fields_.given("routes")) needs(key, "`server_tls = true`");
         if (tls.certificate.path.empty()) needs("server_client_key", "`server_client_certificate`");
         if (tls.verify == Verify::none && fields_.given("server_ca"))
             warn("server_ca", "`server_ca` has no effect with `server_verify = \"none\"`; remove one of them");
-        const bool is_name = tls.name == "${host}" ? service_.has_routes() : normalise_host(tls.name) == tls.name;
+        const bool is_name =
+            tls.name == "${host}" ? service_.runs_on(Planes::layer7) : normalise_host(tls.name) == tls.name;
         if (fields_.given("server_name") && !is_name && !IpAddress::parse(tls.name))
             refuse("server_name", fmt::format("`server_name` is {}, expected a host name in lower case, or with "
                                               "`routes` \"${{host}}\"",
@@ -184,12 +183,6 @@ private:
     }
 
     void check_passed(const HttpRoute& route) {
-        for (const auto& entry : *fields_.table)
-            if (std::ranges::count(kOfPassedTls, entry.key) == 0 &&
-                std::ranges::count(model::http_route_members().keys(), entry.key, &KeySpec::key) != 0)
-                refuse(entry.key, fmt::format("`sni` cannot be used together with `{}`, because lvsd-proxy does not "
-                                              "see the requests in TLS; remove one of them",
-                                              entry.key));
         if (!fields_.given("servers")) report_.add(fields_.place, "this route needs `servers` or `group`");
         check_shared(route.rules, route.settings, scheduler_of(route));
     }
@@ -277,8 +270,8 @@ private:
 
     void check_action(const HttpRoute& route) {
         check_one_action(route.action);
-        for (const auto key : kOfServers)
-            if (!fields_.given("servers") && fields_.given(key))
+        for (const auto key : keys_that(Needs::servers))
+            if (!fields_.given("servers"))
                 refuse(key, fmt::format("this route passes no HTTP to servers; remove `{}`", key));
         if (!fields_.given("respond")) needs("body", "`respond`");
         if (!fields_.given("redirect")) needs("redirect_status", "`redirect`");
@@ -446,7 +439,7 @@ void warn_of_other_protocol(const ServiceDraft& draft, Report& report) {
         {22, "SSH"}, {25, "SMTP"}, {389, "LDAP"}, {3306, "MySQL"}, {5432, "PostgreSQL"}, {6379, "Redis"}};
     const auto* address = std::get_if<Endpoint>(&draft.service.match);
     const auto found = address == nullptr ? kByPort.end() : kByPort.find(address->port);
-    if (found == kByPort.end() || draft.routes.empty() || draft.service.passes_tls()) return;
+    if (found == kByPort.end() || draft.routes.empty() || draft.service.runs_on(Planes::tls)) return;
     report.warn(draft.routes.front().place,
                 fmt::format("`routes` are for HTTP, but port {} is that of {}; for plain TCP, write `servers` instead",
                             found->first, found->second));
@@ -463,7 +456,7 @@ void validate_route_keys(const ServiceDraft& draft, Report& report) {
         const auto& route = service.routes[i];
         const auto place = draft.routes[i].place;
         KeyRules(service, draft.routes[i], report).check_route(route);
-        if (route.match.passes_tls() != service.passes_tls())
+        if (route.match.passes_tls() != service.runs_on(Planes::tls))
             report.add(place,
                        "some routes of this service have `sni` and others have not; use another `address` for one of "
                        "the two kinds");

@@ -14,7 +14,7 @@ namespace {
 
 void check_select_one(const ServiceDraft& draft, const Draft& whole, Report& report) {
     const auto& [service, fields] = std::tie(draft.service, draft.fields);
-    if (fields.given("routes"))
+    if (service.runs_on(Planes::layer7))
         report.add(
             fields.place_of("select"),
             "`select = \"one\"` and `routes` cannot be used together, because each route has servers of its own; "
@@ -22,7 +22,7 @@ void check_select_one(const ServiceDraft& draft, const Draft& whole, Report& rep
     if (service.panic_threshold != 0)
         report.add(fields.place_of("panic_threshold"),
                    "`panic_threshold` would use all servers, but `select` is \"one\"; remove one of them");
-    if (!service.is_proxied() && !whole.config.global.expire_nodest_conn)
+    if (service.runs_on(Planes::ipvs) && !whole.config.global.expire_nodest_conn)
         report.add(
             fields.place_of("select"),
             "`select = \"one\"` cannot close sessions with `expire_nodest_conn = false` in [global]; remove that "

@@ -70,6 +70,12 @@ public:
     // New messages end with this text. It does not count in the search for duplicates.
     void set_suffix(std::string suffix) { suffix_ = std::move(suffix); }
     void add(Place place, std::string message, Audience audience = Audience::admins);
+    // An error in defaults, a template or a group is found once for each user. Only `fault` identifies it.
+    struct Parts {
+        std::string table, fault, hint{};  // the message is all three
+    };
+    void add_once(Place place, const Parts& message, Audience audience = Audience::admins);
+    [[nodiscard]] bool has_error_at(Place place) const;
     void warn(Place place, std::string message);
     [[nodiscard]] std::size_t count() const { return diagnostics_.size() + suppressed_ + repeated_; }
     [[nodiscard]] bool full() const { return diagnostics_.size() >= kMaxDiagnostics; }
@@ -168,8 +174,6 @@ void each_item(const Fields& owner, const KeySpec& key, std::string_view where, 
 // ---- the key tables (sections.cpp); most are those of lvsd/model/keys.hpp ------------------------------
 
 [[nodiscard]] std::span<const KeySpec> template_keys();  // a server's keys without `address` and `template`
-// Keys of a check that work only with kinds that use a socket.
-inline constexpr std::array<std::string_view, 3> kSocketKeys{"source", "interface", "fwmark"};
 [[nodiscard]] std::span<const KeySpec> group_keys();
 [[nodiscard]] std::span<const KeySpec> top_keys();  // keys outside of tables
 
@@ -216,9 +220,14 @@ enum class Style : std::uint8_t { full, brief };  // brief: without the keys tha
 struct Setting {
     std::string text;
     Audience audience = Audience::nobody;
+    Impact impact = Impact::visible;
     bool is_local = false, needs_restart = false;
 };
-using FlatSettings = std::map<std::string, std::map<std::string, Setting>>;  // by KeyChange::part and key
+struct FlatPart {
+    Impact impact = Impact::visible;  // when it comes or goes
+    std::map<std::string, Setting> keys{};
+};
+using FlatSettings = std::map<std::string, FlatPart>;  // by KeyChange::part
 [[nodiscard]] FlatSettings flat_settings(const VirtualRouter& router, std::span<const KindSpec> kinds, Style style);
 [[nodiscard]] FlatSettings flat_settings(const VirtualService& service, std::span<const KindSpec> kinds, Style style);
 // Without routers and services.
@@ -230,12 +239,21 @@ struct CheckDraft {
     Check check;
     Place place;
 };
+struct GivenKey {
+    std::string_view name;
+    const KeyScope* scope = nullptr;
+    Place place;
+};
+// The keys of this table that apply only to some data planes.
+[[nodiscard]] std::vector<GivenKey> plane_keys(const Members& members, const Fields& fields);
+
 struct ServerDraft {
     RealServer server;
     Place place;                                    // the place of its address
     std::optional<std::vector<CheckDraft>> checks;  // absent: the server uses the checks of the service
     bool address_known = false;                     // false: it could not be read, so no rule uses it
     bool forward_known = false;
+    std::vector<GivenKey> keys{};  // from plane_keys()
 };
 using ServerReference = std::pair<std::string, Endpoint>;  // the host name and the address, as in PoolServer
 struct ServiceDraft {
@@ -282,8 +300,9 @@ struct Draft {
 void validate_routers(const Draft& draft, Report& report);
 // validate_via.cpp
 void validate_via(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
-// routes.cpp: the rules for a service with routes
-void validate_routes(const ServiceDraft& draft, Report& report);
+// validate_plane.cpp
+void validate_key_scopes(const ServiceDraft& draft, Report& report);  // call it after all other rules
+void validate_plane(const ServiceDraft& draft, Report& report);
 // validate_route.cpp
 void validate_route_keys(const ServiceDraft& draft, Report& report);
 // build_route.cpp. Adds a server to a pool, and to the service unless another pool has already added it.
@@ -378,15 +397,15 @@ class RouteValues {
 public:
     RouteValues(const Fields& fields, NamedFiles& files, Report& report)
         : fields_(fields), files_(files), report_(report) {}
-    void read(HttpRoute& route);
+    void read(RouteEntry& entry);
     void read(VirtualService& service);
 
 private:
     static constexpr int kAnyStatus = -1;
     [[nodiscard]] Place place_of(std::string_view key, std::size_t item) const;
-    void read(std::string_view key, FileText& file);
+    void read_files(const Members& members, void* object);
     void read(std::string_view key, Networks& networks);
-    void read(Rules& rules, RouteSettings& settings, int also);  // `also`: the status of `respond`
+    void read_pages(Rules& rules, int also);  // `also`: the status of `respond`
     void read_page(std::size_t item, Rules& rules, int also);
     void read_hosts(std::string_view key, std::vector<std::string>& hosts, bool may_have_port);
     const Fields& fields_;

@@ -58,7 +58,7 @@ template <class E>
 [[nodiscard]] Table table_of_routes(const state::Service& service);
 [[nodiscard]] Table table_of_queues(const state::Service& service);
 [[nodiscard]] inline bool reads_http(const state::Service& service) {
-    return !service.routes.empty() && service.routes.front().action != "tls";
+    return service.mode == state::ServiceMode::http;
 }
 // All requests, and the share of errors and the mean time of the recent ones.
 [[nodiscard]] std::array<Cell, 3> response_cells(const state::Responses& responses);

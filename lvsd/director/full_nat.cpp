@@ -21,31 +21,15 @@ void with_each_server(auto& service, Do act) {
     if (service.sorry_server) act(*service.sorry_server);
 }
 
-void set_forward(model::VirtualService& service, Forward forward) {
-    service.forward = forward;
-    with_each_server(service, [forward](model::RealServer& server) { server.forward = forward; });
-}
-
 bool may_use_full_nat(const model::VirtualService& service) {
-    if (service.has_routes())  // `late_binding = "on"` promises that the servers see the client's address
+    if (service.runs_on(
+            model::Planes::layer7))  // `late_binding = "on"` promises that the servers see the client's address
         return model::may_bind_late(service) &&
                (service.forward == Forward::fullnat || service.late_binding == model::LateBindingMode::automatic);
+    if (service.runs_on(model::Planes::tcp)) return false;
     bool out = false;
     with_each_server(service, [&out](const auto& server) { out |= server.forward == Forward::fullnat; });
     return out;
-}
-
-// Why IPVS cannot serve the service. Empty: it can.
-std::string_view need_of_proxy(const model::VirtualService& service, Module module) {
-    if (service.forward != Forward::fullnat || service.has_routes()) return {};
-    bool is_mixed = false;
-    with_each_server(service,
-                     [&](const auto& server) { is_mixed |= server.address.address.family() != service.family; });
-    if (is_mixed) return "a server has another IP version";
-    if (model::leaves_header_to_proxy(service)) return "it has `proxy_protocol`";
-    return service.proxy_protocol_in_kernel && module == Module::stock
-               ? "only lvsd's IPVS module can send the PROXY header"
-               : "";
 }
 
 // The rules 2 to 4 of full_nat.hpp.
@@ -65,7 +49,7 @@ std::optional<IpAddress> choose_source(const model::VirtualService& service, con
     const auto best = std::ranges::max_element(moving, {}, rank);
     if (best != moving.end() && rank(*best).first != 0) return best->address;
     // A late binding that nobody has asked for must work wherever lvsd-proxy works.
-    const bool is_asked = !service.has_routes() || service.forward == Forward::fullnat;
+    const bool is_asked = service.runs_on(model::Planes::layer4) || service.forward == Forward::fullnat;
     if (best != moving.end() && is_own(*best) && is_asked && (path == nullptr || path->gateway)) return best->address;
     return path != nullptr ? std::optional(path->source) : std::nullopt;
 }
@@ -75,8 +59,7 @@ public:
     Resolver(model::Config& config, const FullNatFacts& facts) : config_(config), facts_(facts), moving_(config) {}
 
     void resolve(model::VirtualService& service, std::span<const Prefix> own) {
-        if (const auto why = need_of_proxy(service, facts_.module); !why.empty()) return give_to_proxy(service, why);
-        const bool is_late = service.has_routes();
+        const bool is_late = service.runs_on(model::Planes::layer7);
         if (is_late && (facts_.module != Module::ours ||
                         (service.forward != Forward::fullnat && model::is_likely_gateway(config_, service, own))))
             return;
@@ -95,6 +78,23 @@ public:
         // The kernel's module would forget the client before the server answers, unless a persistence engine knows it.
         if (facts_.is_stock() && service.persistence_engine.empty() && std::exchange(service.one_packet, false))
             add_limit(service, FullNatLimit::no_one_packet, "`one_packet` is off, because it needs lvsd's IPVS module");
+    }
+
+    // lvsd/config has validated the service for lvsd-proxy, and has warned of `via`.
+    void resolve_fallback(model::VirtualService& service) {
+        const auto fallback = fallback_of(service.plane);
+        if (fallback == model::Fallback::none) return;
+        auto& settings = service.proxy;
+        if (fallback == model::Fallback::stock_module) settings.stream_timeout = {};  // the default of a TCP proxy
+        if (settings.idle_timeout) settings.stream_timeout = *settings.idle_timeout;
+        with_each_server(service, [](model::RealServer& server) {
+            for (auto& check : server.checks)
+                check.via = model::Via::server;
+        });
+        const auto text =
+            fmt::format("lvsd-proxy serves it, because {}; a failover breaks its connections", reason_of(fallback));
+        out_.shown[service.name] = {.method = state::FullNatMethod::proxy, .survives_failover = false, .summary = text};
+        notes_[{"full NAT", text}].push_back(service.name);
     }
 
     void resolve_idle_timeout(model::VirtualService& service) {
@@ -153,24 +153,12 @@ private:
                 out_.source_nat.for_any_server.insert(*address);
     }
 
-    void give_to_proxy(model::VirtualService& service, std::string_view why) {
-        set_forward(service, Forward::proxy);
-        service.proxy.stream_timeout = service.proxy.idle_timeout.value_or(Duration{});
-        with_each_server(service, [](model::RealServer& server) {
-            for (auto& check : server.checks)
-                check.via = model::Via::server;
-        });
-        const auto text = fmt::format("lvsd-proxy serves it, because {}; a failover breaks its connections", why);
-        out_.shown[service.name] = {.method = state::FullNatMethod::proxy, .survives_failover = false, .summary = text};
-        notes_[{"full NAT", text}].push_back(service.name);
-    }
-
     void add_limit(const model::VirtualService& service, FullNatLimit limit, const std::string& text) {
         auto& shown = out_.shown[service.name];
         shown.limits.push_back(limit);
         if (limit != FullNatLimit::no_one_packet) shown.survives_failover = false;
         shown.summary += "; " + text;
-        if (!service.has_routes()) notes_[{"full NAT", text}].push_back(service.name);
+        if (service.runs_on(model::Planes::layer4)) notes_[{"full NAT", text}].push_back(service.name);
     }
 
     void describe(const model::VirtualService& service, const std::set<IpAddress>& sources,
@@ -201,7 +189,7 @@ private:
             add_limit(
                 service, FullNatLimit::shared_source,
                 "the source address is virtual, so after a failover a client can get data of another; use a fixed one");
-        if (service.proxy_protocol_in_kernel)
+        if (kernel_header_of(service.plane) != model::ProxyProtocol::off)
             shown.summary += "; the kernel writes the PROXY header, so the servers must not use SYN cookies";
     }
 
@@ -215,7 +203,8 @@ private:
 }  // namespace
 
 bool depends_on_module(const model::VirtualService& service) {
-    return may_use_full_nat(service) || model::ipvs_idle_timeout(service);
+    return may_use_full_nat(service) || fallback_of(service.plane) != model::Fallback::none ||
+           model::ipvs_idle_timeout(service);
 }
 
 std::set<IpAddress> full_nat_servers(const model::Config& config) {
@@ -229,6 +218,8 @@ std::set<IpAddress> full_nat_servers(const model::Config& config) {
 FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts, std::span<const Prefix> own) {
     Resolver resolver(config, facts);
     for (auto& service : config.services) {
+        if (facts.is_stock()) service.plane = with_stock_module(service.plane);
+        resolver.resolve_fallback(service);
         if (may_use_full_nat(service)) resolver.resolve(service, own);
         resolver.resolve_idle_timeout(service);
     }

@@ -4,8 +4,7 @@
 //
 //   our IPVS module        the servers get their `sources`, and the module does everything
 //   the kernel's module    IPVS does NAT, and nftables replaces the source (ipvs/source_nat.hpp)
-//   neither can            the service gets Forward::proxy: for servers of the other IP version, and for the PROXY
-//                          protocol, unless the file asks for the kernel and our module is loaded
+//   neither can            lvsd-proxy serves it; model/data_plane.hpp decides that
 //
 // It also gives `idle_timeout` to the servers of every method, if the module knows that setting.
 //

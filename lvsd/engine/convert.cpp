@@ -54,7 +54,7 @@ ipvs::ServiceSettings service_settings(const model::VirtualService& service) {
     if (service.fast_path == model::FastPath::never) out.flags |= ipvs::kFastNever;
     out.netmask = v4 ? v4_mask(32) : 128;
     out.persistence_engine = service.persistence_engine;
-    if (service.is_proxied()) {  // a module without late binding must not choose a server
+    if (service.runs_on(model::Planes::proxy)) {  // a module without late binding must not choose a server
         out.flags = (out.flags & (ipvs::kFastAlways | ipvs::kFastNever)) | ipvs::kLate;
         return {.scheduler = "none", .flags = out.flags, .netmask = out.netmask, .persistence_engine = {}};
     }
@@ -71,7 +71,7 @@ ipvs::DestSettings dest_settings(const model::VirtualService& service, const mod
     ipvs::DestSettings out;
     out.forward = is_nat(server.forward) ? model::Forward::nat : server.forward;
     out.sources = server.sources;
-    if (!out.sources.empty() && service.proxy_protocol_in_kernel) out.proxy_protocol = service.proxy.proxy_protocol;
+    if (!out.sources.empty()) out.proxy_protocol = kernel_header_of(service.plane);
     out.idle_seconds = static_cast<std::uint32_t>(server.idle_timeout / std::chrono::seconds(1));
     out.weight = weight;
     out.upper_threshold = server.upper_threshold;

@@ -140,8 +140,9 @@ void Engine::Impl::on_kernel(Time now, const ipvs::Table& table, Changes& out, c
             Count count;
             for (const auto& key : service->status.keys)
                 add_count(count, table, key, status);
-            if (!count.is_quiet) continue;                                  // read before the weight was written
-            if (!service->status.config->is_proxied()) server.proxied = 0;  // a reload may have removed the routes
+            if (!count.is_quiet) continue;  // read before the weight was written
+            if (service->status.config->runs_on(model::Planes::ipvs))
+                server.proxied = 0;  // a reload may have removed the routes
             status.drain->connections = count.all + server.proxied;
             const bool quiet = is_connection_oriented(*service) && count.active + server.proxied == 0;
             if (!quiet) server.quiet_since.reset();
@@ -154,7 +155,7 @@ void Engine::Impl::on_kernel(Time now, const ipvs::Table& table, Changes& out, c
 bool Engine::on_proxy(Time now, const Requests& requests, Changes& out) {
     constexpr Duration kReported = std::chrono::seconds(2);  // by then the last request is in the count
     std::vector<Service*> services(impl_->draining.begin(), impl_->draining.end());
-    std::erase_if(services, [](const Service* each) { return !each->status.config->is_proxied(); });
+    std::erase_if(services, [](const Service* each) { return each->status.config->runs_on(model::Planes::ipvs); });
     for (auto* service : services) {
         for (std::size_t i = 0; i < service->servers.size(); ++i) {
             auto& status = service->status.servers[i];

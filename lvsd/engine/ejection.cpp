@@ -64,7 +64,8 @@ std::vector<CheckId> Engine::Impl::on_failure(Time now, const ipvs::FailureRepor
     if (is_news) out.emplace_back(ServerFailed{of.name, status.address, server.failures.reason});
     const bool is_believed = !server.failures.disproved || now - *server.failures.disproved >= kEjectionHoldOff;
     const bool comes_from_server = report.failure != ipvs::Failure::unanswered;
-    const bool is_passive = of.passive_check && !of.is_proxied() && !selects_one(*service);  // no effect there
+    const bool is_passive =
+        of.passive_check && of.runs_on(model::Planes::ipvs) && !selects_one(*service);  // no effect there
     const bool becomes_ejected =
         is_passive && comes_from_server && is_believed && !status.checks.empty() && !server.failures.ejection;
     if (becomes_ejected)

@@ -293,7 +293,7 @@ struct ServiceStatus {
     std::vector<std::vector<std::size_t>> pool_servers;  // for each pool, the positions in `servers`
     std::set<std::size_t> sticky_pools;                  // a route with `sticky_cookie` uses them
     bool has_sorry_pools = false;                        // the sorry server takes the pools without a quorum
-    [[nodiscard]] bool uses_ipvs() const { return !config->is_proxied() || late != Late::no; }
+    [[nodiscard]] bool uses_ipvs() const { return config->runs_on(model::Planes::ipvs) || late != Late::no; }
     // Whether a pool uses this one of its servers, if the server has a weight.
     [[nodiscard]] bool uses(std::size_t pool, const ServerStatus& server) const {
         return panics || (server.tier <= pools[pool].last_tier && (pools[pool].has_quorum || !has_sorry_pools) &&

@@ -6,7 +6,6 @@
 #include <algorithm>
 
 #include "lvsd/engine/impl.hpp"
-#include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::engine {
 namespace {
@@ -93,7 +92,7 @@ void drain_sorry(Time now, Service& service, Duration timeout) {
 
 // With routes, lvsd-proxy keeps the connections of removed servers by itself.
 Duration drain_time(const ServiceStatus& before, const ServiceStatus& after) {
-    const bool is_tcp_proxy = model::is_tcp_proxy(*before.config) && model::is_tcp_proxy(*after.config);
+    const bool is_tcp_proxy = before.config->runs_on(model::Planes::tcp) && after.config->runs_on(model::Planes::tcp);
     return is_tcp_proxy || (before.uses_ipvs() && after.uses_ipvs()) ? after.config->drain_timeout : Duration{};
 }
 

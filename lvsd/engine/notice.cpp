@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Derives what clients would notice of a reload, from the engine before and after it. A changed key counts as harmless
-// only if a list here says so. tests/sim/cluster checks every claim that clients would notice nothing.
+// only if its row says so. tests/sim/cluster checks every claim that clients would notice nothing.
 #include <fmt/format.h>
 #include <algorithm>
 #include <array>
 
 #include "lvsd/engine/plan.hpp"
 #include "lvsd/model/pools.hpp"
-#include "lvsd/model/tcp_proxy.hpp"
+#include "lvsd/model/weight_zero.hpp"
 
 namespace lvs::engine {
 namespace {
@@ -31,8 +31,9 @@ public:
     void will(const std::string& pattern, std::string name) { add(certain_, pattern, std::move(name)); }
     void may(const std::string& pattern, std::string name) { add(possible_, pattern, std::move(name)); }
 
+    [[nodiscard]] bool empty() const { return certain_.empty() && possible_.empty(); }
     [[nodiscard]] std::string sentence() const {
-        if (certain_.empty() && possible_.empty()) return kNoNotice;
+        if (empty()) return "Clients would notice nothing.";
         std::vector<std::string> parts;
         for (const auto* clauses : {&certain_, &possible_})
             for (auto [pattern, names] : *clauses)
@@ -50,8 +51,24 @@ private:
     Clauses certain_, possible_;
 };
 
-bool is_one_of(std::string_view word, std::initializer_list<std::string_view> words) {
-    return std::ranges::find(words, word) != words.end();
+// `object` is the router or the service that has the key; empty: the key is in another section.
+void add_change(Notice& out, const config::KeyChange& change, const std::string& object) {
+    const auto owner = object.empty() ? fmt::format("[{}]", change.part) : object;
+    switch (change.impact) {
+        case model::Impact::none:
+        case model::Impact::computed:
+            return;
+        case model::Impact::visible:
+            return out.may("the change of {}",
+                           fmt::format("{} in {}", change.key.empty() ? change.part : '`' + change.key + '`', owner));
+        case model::Impact::moves_addresses:
+            if (object.empty()) return out.may("addresses may move because of {}", change.part);
+            return out.may("the addresses of {} may move", object);
+        case model::Impact::two_masters:
+            return out.will("until the other director has the same change, both can be master of {}", owner);
+        case model::Impact::breaks_failover:
+            return out.may("until the other director has the same {}, a failover can break connections", owner);
+    }
 }
 
 // ---- routers and global settings --------------------------------------------------------------------------
@@ -64,14 +81,8 @@ void add_routers(Notice& out, const Plan& plan) {
     if (!plan.addresses_removed.empty()) return;
     for (const auto& router : plan.routers) {
         if (router.sign != '~') out.may("the addresses of {} may move", router.name);
-        for (const auto& change : router.keys) {
-            const auto& key = change.key;
-            if (is_one_of(key, {"name", "notify", "garp_repeat", "garp_refresh", "startup_delay"})) continue;
-            if (is_one_of(key, {"vrid", "version", "password", "checksum", "peers", "interface"}))
-                out.will("until the other director has the same change, both can be master of {}", router.name);
-            else
-                out.may("the addresses of {} may move", router.name);
-        }
+        for (const auto& change : router.keys)
+            add_change(out, change, router.name);
     }
 }
 
@@ -82,25 +93,6 @@ void add_lost_sources(Notice& out, const Plan& plan, const Engine& engine) {
             for (const auto& server : service.servers)
                 if (std::ranges::count(server.sources, loss.address) != 0)
                     out.will("the connections to {} are cut", service.name);
-}
-
-void add_settings(Notice& out, const Plan& plan) {
-    for (const auto& change : plan.settings) {
-        const auto& key = change.key;
-        if (change.part == "sync" || (change.part == "cluster" && key != "name")) {
-            out.may("until the other director has the same {}, a failover can break connections",
-                    fmt::format("[{}]", change.part));
-            continue;
-        }
-        if (is_one_of(change.part, {"notify", "metrics", "cluster"}) || key.starts_with("garp_") ||
-            is_one_of(key, {"on_stop", "reconcile_interval", "checker_workers", "workers", "max_removed_percent",
-                            "restart_lease", "proxy_restart_lease"}))
-            continue;
-        if (change.part.starts_with("tracker ") || change.part.starts_with("sync group "))
-            out.may("addresses may move because of {}", change.part);
-        else
-            out.may("the change of {}", fmt::format("`{}` in [{}]", key, change.part));
-    }
 }
 
 // A router that waits for a service can become master once the service has a server again.
@@ -194,11 +186,18 @@ bool starts_as(const model::RealServer& server, Health health) {
     return std::ranges::count(server.checks, health, &model::Check::start) != 0;
 }
 
+struct PlaneName {
+    bool ends_tls = false;
+    std::string_view operator()(const model::IpvsPlane& /*plane*/) const { return "IPVS"; }
+    std::string_view operator()(const model::TcpPlane& /*plane*/) const {
+        return ends_tls ? "proxied TCP with TLS" : "proxied TCP";
+    }
+    std::string_view operator()(const model::TlsPlane& /*plane*/) const { return "TLS that is passed through"; }
+    std::string_view operator()(const model::HttpPlane& /*plane*/) const { return ends_tls ? "HTTPS" : "HTTP"; }
+};
+
 std::string_view spoken_protocol(const model::VirtualService& service) {
-    if (!service.is_proxied()) return "IPVS";
-    if (!service.has_routes()) return service.certificates.empty() ? "proxied TCP" : "proxied TCP with TLS";
-    if (service.passes_tls()) return "TLS that is passed through";
-    return service.ends_tls() ? "HTTPS" : "HTTP";
+    return std::visit(PlaneName{service.ends_tls()}, service.plane);
 }
 
 std::string route_name(const auto& route) {
@@ -219,14 +218,6 @@ RoutesByName routes_by_name(const model::VirtualService& service) {
 bool takes_requests(const RoutesByName& next, const model::HttpRoute& route, const model::HttpRoute& former) {
     return includes(former.match, route.match) ||
            (includes(route.match, former.match) && !next.contains(name_of(former)));
-}
-
-// Keys whose effect the comparison of the two engines shows, or that clients cannot see.
-bool is_accounted_for(const config::KeyChange& change) {
-    if (change.part.starts_with("check")) return true;
-    if (change.key.empty()) return !change.part.starts_with("route ") && !change.part.starts_with("sorry ");
-    return is_one_of(change.key, {"name", "address", "addresses", "fwmark", "protocol", "servers", "weight", "notify",
-                                  "drain_timeout", "slow_start", "require", "resolve", "fast_path", "router"});
 }
 
 // Compares the services of the running engine with those of the engine after the reload.
@@ -267,10 +258,7 @@ public:
             if (service.sign != '~') continue;
             if (service.keys.empty()) notice_.may("the change of {}", service.name);
             for (const auto& change : service.keys)
-                if (!is_accounted_for(change))
-                    notice_.may("the change of {}",
-                                fmt::format("{} in {}", change.key.empty() ? change.part : '`' + change.key + '`',
-                                            service.name));
+                add_change(notice_, change, service.name);
         }
     }
 
@@ -318,10 +306,11 @@ private:
         const auto successor = successors_.find(&former);
         if (owners.empty() && successor == successors_.end()) lost = {former.config->name};
         // lvsd-proxy keeps all sessions of a service as long as it serves that service.
+        const bool was_proxied = former.config->runs_on(model::Planes::proxy);
         const bool stays_in_proxy =
-            former.config->is_proxied() && successor != successors_.end() && successor->second->config->is_proxied();
+            was_proxied && successor != successors_.end() && successor->second->config->runs_on(model::Planes::proxy);
         if (!outlives_removal(*former.config) && !stays_in_proxy)
-            for (const auto& what : former.config->is_proxied() ? std::vector{former.config->name} : lost)
+            for (const auto& what : was_proxied ? std::vector{former.config->name} : lost)
                 notice_.will("the sessions on {} are closed", what);
         for (auto& what : lost)
             notice_.will("no new connections to {}", std::move(what));
@@ -339,12 +328,15 @@ private:
 
     void compare(const ServiceStatus& former, const ServiceStatus& next) {
         const auto& config = *next.config;
-        const auto from = spoken_protocol(*former.config), to = spoken_protocol(config);
-        if (from != to) notice_.will(fmt::format("{{}} changes from {} to {}", from, to), config.name);
-        if ((from == "HTTPS" && to == "HTTP") || (from == "proxied TCP with TLS" && to == "proxied TCP"))
+        const bool is_same_plane = config.runs_on(kind_of(former.config->plane));
+        if (!is_same_plane || former.config->ends_tls() != config.ends_tls())
+            notice_.will(
+                fmt::format("{{}} changes from {} to {}", spoken_protocol(*former.config), spoken_protocol(config)),
+                config.name);
+        if (is_same_plane && former.config->ends_tls() && !config.ends_tls())
             plan_.unserved.push_back(config.name + " would have no certificate");
-        const bool was_tcp_proxy = model::is_tcp_proxy(*former.config);
-        if (was_tcp_proxy && !model::is_tcp_proxy(config))
+        const bool was_tcp_proxy = former.config->runs_on(model::Planes::tcp);
+        if (was_tcp_proxy && !is_same_plane)
             notice_.will("connections to {} must end within `drain_timeout`", config.name);
         if (former.uses_ipvs() && former.is_active && !(next.uses_ipvs() && next.is_active))
             return notice_.will("the connections to {} are cut", config.name);
@@ -372,7 +364,7 @@ private:
             else if (may_have_clients(former, server) && fails_trial(*stays->second))
                 notice_.may("a new check fails for {}", name);
         }
-        if (is_one_of(config.scheduler, {"sh", "mh", "dh"}) && former.config->servers != config.servers)
+        if (model::assigns_clients(config) && former.config->servers != config.servers)
             notice_.may("clients of {} may reach other servers", config.name);
     }
 
@@ -455,7 +447,9 @@ private:
 
     // The sorry server leaves the table as soon as the service has its quorum.
     void check_sorry(const ServiceStatus& former, const ServiceStatus& next) {
-        if (former.state != ServiceState::sorry || (former.config->has_routes() && !former.uses_ipvs())) return;
+        if (former.state != ServiceState::sorry ||
+            (former.config->runs_on(model::Planes::layer7) && !former.uses_ipvs()))
+            return;
         if (next.has_quorum || std::ranges::any_of(next.servers, [this](const auto& each) { return is_untried(each); }))
             notice_.may("connections to the sorry server of {} end", next.config->name);
     }
@@ -493,7 +487,7 @@ private:
             notice_.will("no server for {}", name);
         };
         const auto before = plan_.unserved.size();
-        bool needs_servers = !next.config->has_routes();
+        bool needs_servers = next.config->runs_on(model::Planes::layer4);
         const auto routes = routes_by_name(*former.config), next_routes = routes_by_name(*next.config);
         for (const auto& route : next.config->routes) {
             if (!takes_servers(route)) continue;
@@ -535,7 +529,8 @@ void add_notice(Plan& plan, const Engine& engine, const model::Config& next, con
     if (!plan.self_check_error.empty()) notice.may("this director gives way to another ({})", plan.self_check_error);
     add_routers(notice, plan);
     add_lost_sources(notice, plan, engine);
-    add_settings(notice, plan);
+    for (const auto& change : plan.settings)
+        add_change(notice, change, "");
     add_tracked(notice, plan, engine);
     add_adopted(notice, plan, engine);
     for (const auto& name : plan.uncertified)
@@ -543,6 +538,7 @@ void add_notice(Plan& plan, const Engine& engine, const model::Config& next, con
     if (preview.after) ServiceComparison(plan, notice, engine, *preview.after, trials).run(preview.predecessors);
     add_lost_quorum(notice, plan, engine, preview.after ? *preview.after : engine, next);
     plan.notice = notice.sentence();
+    plan.is_noticed = !notice.empty();
 }
 
 }  // namespace lvs::engine

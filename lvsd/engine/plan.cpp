@@ -31,7 +31,8 @@ std::vector<ObjectPlan> plan_objects(const std::vector<Object>& before, const st
         auto& keys = changed.emplace_back(ObjectPlan{'~', next.name}).keys;
         if (changed.size() > most_detailed) continue;
         keys = config::changed_keys(&former, next, facts.kinds, facts.reader);
-        if (former.name != next.name) keys.insert(keys.begin(), {"", "name", former.name, next.name});
+        if (former.name != next.name)
+            keys.insert(keys.begin(), {"", "name", former.name, next.name, model::Impact::none});
     }
     std::ranges::move(changed, std::back_inserter(out));
     return out;
@@ -200,7 +201,7 @@ std::string to_string(const TrialSummary& summary) {
 
 std::vector<std::string> warnings(const Plan& plan) {
     std::vector<std::string> out;
-    if (!plan.notice.empty() && plan.notice != kNoNotice) out.push_back(plan.notice);
+    if (plan.is_noticed) out.push_back(plan.notice);
     for (const auto& sum : plan.trials)
         if (!sum.reason.empty()) out.push_back(to_string(sum));
     for (const auto& name : plan.unresolved)

@@ -35,8 +35,6 @@ struct TrialSummary {  // the servers of one service that have new or changed ch
     std::string reason{};  // why the first server failed
 };
 
-inline constexpr const char* kNoNotice = "Clients would notice nothing.";
-
 struct Plan {
     std::vector<ipvs::Command> kernel;                     // in the order in which they would be carried out
     std::map<ipvs::ServiceKey, std::string> vias;          // the names of the via entries in `kernel`
@@ -56,6 +54,7 @@ struct Plan {
     std::vector<std::string> unserved;  // sentences: a working service or route loses its last server or TLS
     std::string guard;                  // why the reload has to be forced; empty: it need not be
     std::string notice;                 // a sentence: what clients would notice
+    bool is_noticed = false;            // clients would or may notice something
     [[nodiscard]] bool needs_force() const { return !guard.empty(); }
     [[nodiscard]] bool empty() const {
         return kernel.empty() && routers.empty() && services.empty() && settings.empty() && uncertified.empty();
@@ -86,7 +85,7 @@ inline constexpr std::size_t kFreeRemovals = 3;  // removing up to this many nev
 
 // One line per change: "+ add server ...".
 [[nodiscard]] std::vector<std::string> lines(const Plan& plan);
-// The notice unless it is kNoNotice, and the lines about servers that would not be used.
+// The notice if there is something to notice, and the lines about servers that would not be used.
 [[nodiscard]] std::vector<std::string> warnings(const Plan& plan);
 // "web: with the new checks 0 of 3 servers pass (tcp: connection refused)".
 [[nodiscard]] std::string to_string(const TrialSummary& summary);

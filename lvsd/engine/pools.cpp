@@ -121,7 +121,7 @@ std::vector<ChangedPools> Engine::take_changed_pools() {
     std::vector<ChangedPools> out;
     for (const auto* list : {&impl_->services, &impl_->leaving})
         for (const auto& service : *list)
-            if (service->status.config->is_proxied())
+            if (service->status.config->runs_on(model::Planes::proxy))
                 out.push_back({&service->status, std::exchange(service->pools.changed, {})});
     return out;
 }

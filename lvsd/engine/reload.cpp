@@ -7,7 +7,6 @@
 #include "lvsd/engine/convert.hpp"
 #include "lvsd/engine/impl.hpp"
 #include "lvsd/model/late_binding.hpp"
-#include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::engine {
 namespace {
@@ -66,7 +65,8 @@ bool Engine::Impl::is_active(const model::VirtualService& of) const {
 
 Late Engine::Impl::late_of(const model::VirtualService& of, Late before) const {
     const auto support = late_support.find(of.family);
-    if (!of.has_routes() || support == late_support.end() || support->second == LateBindingSupport::none)
+    if (of.runs_on(model::Planes::layer4) || support == late_support.end() ||
+        support->second == LateBindingSupport::none)
         return Late::no;
     const bool is_asked = of.late_binding == model::LateBindingMode::on;
     const auto needed = is_asked ? LateBindingSupport::when_asked : LateBindingSupport::all;
@@ -110,7 +110,7 @@ void Engine::Impl::add_server(Time now, Service& service, const model::RealServe
     server.in_use = !is_sorry && was_in_use(service.status, status);
     server.is_back = !is_sorry && is_in_table(is_first ? seen : desired, service.status, status);
     // No table says whether lvsd-proxy has connections to it, so they stay until its checks have run.
-    server.is_back |= !is_sorry && model::is_tcp_proxy(*service.status.config);
+    server.is_back |= !is_sorry && service.status.config->runs_on(model::Planes::tcp);
     const auto position = service.servers.size();
     service.index.emplace(of.address, position);
     service.servers.push_back(std::move(server));

@@ -7,7 +7,6 @@
 
 #include "lvsd/engine/convert.hpp"
 #include "lvsd/engine/impl.hpp"
-#include "lvsd/model/tcp_proxy.hpp"
 #include "lvsd/model/weight_zero.hpp"
 
 namespace lvs::engine {
@@ -67,7 +66,7 @@ std::int64_t quorum_of(const model::VirtualService& config) {
 // False if every route responds by itself.
 bool needs_servers(const Service& service) {
     const auto& config = *service.status.config;
-    return !config.has_routes() || service.status.is_leaving || !config.pools.empty();
+    return config.runs_on(model::Planes::layer4) || service.status.is_leaving || !config.pools.empty();
 }
 
 bool has_quorum(const Service& service) {
@@ -364,7 +363,7 @@ void ServerSelector::update(Time now, Service& service, std::size_t index, bool 
     const bool serve = should_serve(service, index);
     // After a restart, no table shows that lvsd-proxy uses a server. So only a verdict may end its sessions.
     const bool yields_to_sorry =
-        service.mode.sorry && (server.eligibility != Eligibility::unknown || !config.is_proxied());
+        service.mode.sorry && (server.eligibility != Eligibility::unknown || config.runs_on(model::Planes::ipvs));
     status.is_displaced = selects_one(service) && !serve && (yields_to_sorry || !is_choice(service, index));
     if (serve != server.serves) {
         serve ? ++service.sums.serving : --service.sums.serving;
@@ -383,7 +382,7 @@ void ServerSelector::update(Time now, Service& service, std::size_t index, bool 
         weight = *status.asked_percent == 0 ? 0 : std::max<std::int64_t>(1, weight * *status.asked_percent / 100);
     const auto limited = static_cast<std::int32_t>(std::min<std::int64_t>(weight, Weight::kMax));
     status.effective_weight = ramped(now, server, config.slow_start, limited);
-    status.may_have_connections = model::is_tcp_proxy(config) && service.status.is_active &&
+    status.may_have_connections = config.runs_on(model::Planes::tcp) && service.status.is_active &&
                                   (status.effective_weight != 0 || stays(service, index));
     status.has_sessions = has_sessions(service, index);
     mark_pools(service, index);
@@ -436,7 +435,7 @@ void ServerSelector::update_service(Time now, Service& service, std::optional<st
             update(now, service, i, others, out);
         write_all(service);
     }
-    if (model::is_tcp_proxy(*service.status.config)) service.pools.changed.insert(0);
+    if (service.status.config->runs_on(model::Planes::tcp)) service.pools.changed.insert(0);
     emit_changes(service, before, out);
     show_service(now, service, out);
     service.is_evaluated = true;

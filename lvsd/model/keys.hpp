@@ -6,7 +6,8 @@
 //   member<&Global::garp_burst>({.key = "garp_burst", .min = 1, .max = 1'000'000, .doc = "...", .example = "500"})
 //
 // The row has no type, choices or default: they come from the struct's member. To add a key, write a member in the
-// struct, a row in one of the files members*.cpp, a line in etc/lvsd.toml, and the code that uses it.
+// struct, a row in one of the files keys*.cpp, a line in etc/lvsd.toml, and the code that uses it. The row of
+// a service, a route, a server or a group is a KeyRow.
 //
 // A row without a member (plain_key) is for a key that needs code to read it, such as a list of servers. That code is
 // in lvsd/config. All functions are pure. Each list is made at its first use.
@@ -23,6 +24,8 @@
 #include <vector>
 
 #include "lvsd/base/schema.hpp"
+#include "lvsd/model/impact.hpp"
+#include "lvsd/model/key_scope.hpp"
 #include "lvsd/model/model.hpp"
 
 namespace lvs::model {
@@ -142,6 +145,11 @@ struct Access {
     bool brief = false;                             // printed only where it is not the default
     bool local = false;                             // the directors of one cluster may have different values
     bool needs_restart = false;                     // a reload does not apply it, and says so
+    KeyScope scope{};
+    std::optional<Impact> impact{};                 // absent: that of its section
+    Networks* (*networks)(void* object) = nullptr;  // the member, if it has that type
+    // For a key that names files: whether two objects name the same files, with another content.
+    bool (*has_other_content)(const void* before, const void* after) = nullptr;
 };
 
 struct Member {
@@ -149,7 +157,28 @@ struct Member {
     Access access;
 };
 
+// A row that says where its key applies, who may read the value, and what clients notice when it changes.
+struct KeyRow : Member {
+    constexpr KeyRow(KeyScope scope, Audience audience, Impact impact, const Member& row) : Member(row) {
+        key.shown_to = audience;
+        access.scope = scope;
+        access.impact = impact;
+        LVS_ASSERT(key.audience() == audience);  // only free text can be secret
+    }
+};
+[[nodiscard]] std::vector<Member> join_rows(std::initializer_list<std::span<const KeyRow>> parts);
+
 namespace detail {
+
+inline bool has_other_content(const FileText& before, const FileText& after) {
+    return before.path == after.path && before != after;
+}
+inline bool has_other_content(const Networks& before, const Networks& after) {
+    return before.written == after.written && before != after;
+}
+inline bool has_other_content(const Rules& before, const Rules& after) {
+    return before.error_pages == after.error_pages && before.pages != after.pages;
+}
 
 template <class T>
 struct OwnerOf;
@@ -178,6 +207,17 @@ struct Inner<std::optional<T>> {
 
 }  // namespace detail
 
+// The pointers lead to the member that has the content of the files which the key names.
+template <auto First, auto... Rest>
+constexpr Member with_content(Member row) {
+    using Owner = typename detail::OwnerOf<decltype(First)>::type;
+    row.access.has_other_content = [](const void* before, const void* after) {
+        return detail::has_other_content(detail::place<First, Rest...>(*static_cast<const Owner*>(before)),
+                                         detail::place<First, Rest...>(*static_cast<const Owner*>(after)));
+    };
+    return row;
+}
+
 // The pointers lead from the section's object to the member: member<&VirtualService::tunnel, &Tunnel::type>(...).
 template <auto First, auto... Rest>
 constexpr Member member(KeySpec key) {
@@ -190,18 +230,22 @@ constexpr Member member(KeySpec key) {
         if (!key.choices.empty()) key.type = ValueType::choice;
     if constexpr (requires { Written<Value>::kRange; })
         if (key.min == 0 && key.max == 0) std::tie(key.min, key.max) = Written<Value>::kRange;
-    return {.key = key,
-            .access = {.set =
-                           [](void* object, const ParamValue& value) {
-                               Written<T>::set(detail::place<First, Rest...>(*static_cast<Owner*>(object)), value);
-                           },
-                       .get = [](const void* object) -> std::optional<ParamValue> {
-                           const auto& member = detail::place<First, Rest...>(*static_cast<const Owner*>(object));
-                           if constexpr (std::same_as<T, Value>)
-                               return Written<T>::get(member);
-                           else
-                               return member ? std::optional(Written<Value>::get(*member)) : std::nullopt;
-                       }}};
+    Member out{.key = key,
+               .access = {.set =
+                              [](void* object, const ParamValue& value) {
+                                  Written<T>::set(detail::place<First, Rest...>(*static_cast<Owner*>(object)), value);
+                              },
+                          .get = [](const void* object) -> std::optional<ParamValue> {
+                              const auto& member = detail::place<First, Rest...>(*static_cast<const Owner*>(object));
+                              if constexpr (std::same_as<T, Value>)
+                                  return Written<T>::get(member);
+                              else
+                                  return member ? std::optional(Written<Value>::get(*member)) : std::nullopt;
+                          }}};
+    if constexpr (std::same_as<T, Networks>)
+        out.access.networks = [](void* object) { return &detail::place<First, Rest...>(*static_cast<Owner*>(object)); };
+    if constexpr (std::same_as<T, Networks> || std::same_as<T, FileText>) out = with_content<First, Rest...>(out);
+    return out;
 }
 
 [[nodiscard]] constexpr Member plain_key(KeySpec key) {
@@ -224,6 +268,10 @@ constexpr Member member(KeySpec key) {
     member.access.needs_restart = true;
     return member;
 }
+[[nodiscard]] constexpr Member with_impact(Impact impact, Member member) {
+    member.access.impact = impact;
+    return member;
+}
 template <class S, bool (*Matters)(const S&)>
 [[nodiscard]] constexpr Member only_where(Member member) {
     member.access.matters = [](const void* object) { return Matters(*static_cast<const S*>(object)); };
@@ -234,24 +282,28 @@ template <class S, bool (*Matters)(const S&)>
 class Members {
 public:
     // `defaults`: an object as it is when the file says nothing.
-    Members(std::span<const Member> rows, const void* defaults);
+    Members(std::span<const Member> rows, const void* defaults, Impact impact);
     [[nodiscard]] std::span<const KeySpec> keys() const { return keys_; }
     [[nodiscard]] const Access& access(const KeySpec& key) const {
         return access_[static_cast<std::size_t>(&key - keys_.data())];
     }
     [[nodiscard]] const void* defaults() const { return defaults_; }
+    [[nodiscard]] const KeySpec* find(std::string_view key) const;  // null: there is no such row
+    // The impact when a whole table comes or goes, and that of a row which names none.
+    [[nodiscard]] Impact impact() const { return impact_; }
 
 private:
     std::vector<KeySpec> keys_;
     std::vector<Access> access_;
     std::deque<std::string> texts_;  // owns the texts of KeySpec::fallback
     const void* defaults_;
+    Impact impact_;
 };
 
-template <class S, const auto& Rows>
+template <class S, const auto& Rows, Impact Usual = Impact::visible>
 [[nodiscard]] const Members& members_of() {
     static const S defaults;
-    static const Members members(Rows, &defaults);
+    static const Members members(Rows, &defaults, Usual);
     return members;
 }
 
@@ -280,6 +332,7 @@ template <class S, const auto& Rows>
 
 inline constexpr std::string_view kNameChars = "A-Za-z0-9._-";
 inline constexpr std::string_view kInterfaceChars = "A-Za-z0-9._@+-";
+inline constexpr std::array<std::string_view, 7> kProxySchedulers{"rr", "wrr", "lc", "wlc", "sh", "mh", "fo"};
 inline constexpr std::size_t kMaxName = 64;
 inline constexpr std::array<std::string_view, 2> kIpFamilies{"ipv4", "ipv6"};
 

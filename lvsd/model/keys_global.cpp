@@ -15,17 +15,20 @@ constexpr std::array<std::string_view, 30> kEvents{
     "ipvs-taken-over", "announcement",  "caught-up",     "certificate-renewed", "certificate-failed"};
 
 constexpr std::array kGlobal{
-    member<&Global::on_stop>(
-        {.key = "on_stop",
-         .doc = "Whether lvsd removes its IPVS entries when it stops. With `keep` the kernel goes on balancing over "
-                "the servers that were up last, and lvsd takes the entries over at its next start.",
-         .example = R"("keep")"}),
-    member<&Global::reconcile_interval>(
-        {.key = "reconcile_interval",
-         .min = kSecond,
-         .max = 3600 * kSecond,
-         .doc = "How often lvsd compares the kernel's IPVS table with the configuration and repairs it.",
-         .example = R"("30s")"}),
+    with_impact(
+        Impact::none,
+        member<&Global::on_stop>(
+            {.key = "on_stop",
+             .doc = "Whether lvsd removes its IPVS entries when it stops. With `keep` the kernel goes on balancing "
+                    "over the servers that were up last, and lvsd takes the entries over at its next start.",
+             .example = R"("keep")"})),
+    with_impact(Impact::none,
+                member<&Global::reconcile_interval>(
+                    {.key = "reconcile_interval",
+                     .min = kSecond,
+                     .max = 3600 * kSecond,
+                     .doc = "How often lvsd compares the kernel's IPVS table with the configuration and repairs it.",
+                     .example = R"("30s")"})),
     member<&Global::checker_user>({.key = "checker_user",
                                    .shown_to = Audience::everybody,
                                    .min = 1,
@@ -34,22 +37,25 @@ constexpr std::array kGlobal{
                                           "exist, they run as the user nobody.",
                                    .example = R"("lvsd-check")",
                                    .chars = "A-Za-z0-9._-"}),
-    member<&Global::checker_workers>(
-        {.key = "checker_workers",
-         .min = 1,
-         .max = 16,
-         .doc = "The number of processes that run the checks. One is enough for tens of thousands of checks. More "
-                "processes use more processors, and if one fails, only its own checks are affected. Changing the "
-                "number restarts the processes; servers keep their state.",
-         .example = "2"}),
-    local(at_restart(brief(member<&Global::workers>(
-        {.key = "workers",
-         .min = 0,
-         .max = 64,
-         .doc = "The number of processes of lvsd-proxy. With 0, lvsd starts one for each processor that its CPU "
-                "affinity and the CPU quota of its cgroup allow, but at most 16. A new value takes effect at the next "
-                "restart of lvsd, after which the old processes finish their connections.",
-         .example = "4"})))),
+    with_impact(Impact::none,
+                member<&Global::checker_workers>(
+                    {.key = "checker_workers",
+                     .min = 1,
+                     .max = 16,
+                     .doc = "The number of processes that run the checks. One is enough for tens of thousands of "
+                            "checks. More processes use more processors, and if one fails, only its own checks are "
+                            "affected. Changing the number restarts the processes; servers keep their state.",
+                     .example = "2"})),
+    with_impact(
+        Impact::none,
+        local(at_restart(brief(member<&Global::workers>(
+            {.key = "workers",
+             .min = 0,
+             .max = 64,
+             .doc = "The number of processes of lvsd-proxy. With 0, lvsd starts one for each processor that its CPU "
+                    "affinity and the CPU quota of its cgroup allow, but at most 16. A new value takes effect at the "
+                    "next restart of lvsd, after which the old processes finish their connections.",
+             .example = "4"}))))),
     member<&Global::check_mark>(
         {.key = "check_mark",
          .min = 1,
@@ -57,25 +63,29 @@ constexpr std::array kGlobal{
          .doc = "The first of 1048576 firewall marks that are reserved for checks with `via = \"service\"`. Each "
                 "server that is checked this way needs a mark of its own. Without such checks nothing is reserved.",
          .example = "33554432"}),
-    member<&Global::max_removed_percent>(
-        {.key = "max_removed_percent",
-         .min = 0,
-         .max = 100,
-         .doc = "lvsd refuses a reload that removes more than this percentage of the servers or of a master's virtual "
-                "addresses, and more than three. It also refuses the other losses that lvsctl(1) lists, such as the "
-                "last server of a service. `lvsctl apply --force` overrides that. With 100 lvsd refuses none.",
-         .example = "20"}),
-    member<&Global::garp_rate>({.key = "garp_rate",
-                                .min = 1,
-                                .max = 10'000'000,
-                                .doc = "The maximum number of gratuitous ARP packets and unsolicited neighbour "
-                                       "advertisements per second and interface.",
-                                .example = "20000"}),
-    member<&Global::garp_burst>({.key = "garp_burst",
-                                 .min = 1,
-                                 .max = 1'000'000,
-                                 .doc = "The maximum number of such packets in one burst.",
-                                 .example = "500"}),
+    with_impact(
+        Impact::none,
+        member<&Global::max_removed_percent>(
+            {.key = "max_removed_percent",
+             .min = 0,
+             .max = 100,
+             .doc =
+                 "lvsd refuses a reload that removes more than this percentage of the servers or of a master's virtual "
+                 "addresses, and more than three. It also refuses the other losses that lvsctl(1) lists, such as the "
+                 "last server of a service. `lvsctl apply --force` overrides that. With 100 lvsd refuses none.",
+             .example = "20"})),
+    with_impact(Impact::none,
+                member<&Global::garp_rate>({.key = "garp_rate",
+                                            .min = 1,
+                                            .max = 10'000'000,
+                                            .doc = "The maximum number of gratuitous ARP packets and unsolicited "
+                                                   "neighbour advertisements per second and interface.",
+                                            .example = "20000"})),
+    with_impact(Impact::none, member<&Global::garp_burst>({.key = "garp_burst",
+                                                           .min = 1,
+                                                           .max = 1'000'000,
+                                                           .doc = "The maximum number of such packets in one burst.",
+                                                           .example = "500"})),
     member<&Global::track_self_check>(
         {.key = "track_self_check",
          .doc = "Whether another director takes over while this one cannot balance traffic: IPVS is missing or refuses "
@@ -99,24 +109,27 @@ constexpr std::array kGlobal{
              "`true` their next connection goes to another server. With `false` they stay until the persistence time "
              "is over. lvsd sets net.ipv4.vs.expire_quiescent_template in the same way as `expire_nodest_conn`.",
          .example = "false"}),
-    member<&Global::restart_lease>(
-        {.key = "restart_lease",
-         .min = 0,
-         .max = 3600 * kSecond,
-         .doc = "If lvsd restarts or crashes, this director keeps its virtual and announced addresses for this time, "
-                "and the kernel goes on balancing. If lvsd has not started again by then, another director takes "
-                "over. With lvsd's module a master also keeps its role while lvsd stalls for this time. With "
-                "\"0s\" another director takes over at once. Services with `routes` are not served meanwhile, so with "
-                "them another director takes over after `proxy_restart_lease` at the latest.",
-         .example = R"("3s")"}),
-    member<&Global::proxy_restart_lease>(
-        {.key = "proxy_restart_lease",
-         .min = 0,
-         .max = 3600 * kSecond,
-         .doc = "New clients of lvsd-proxy wait while lvsd restarts. If the next lvsd has not read its files within "
-                "this time, another director takes over, which breaks the connections of the proxy. Raise it, and "
-                "`restart_lease`, if lvsd starts slowly.",
-         .example = R"("8s")"}),
+    with_impact(
+        Impact::none,
+        member<&Global::restart_lease>(
+            {.key = "restart_lease",
+             .min = 0,
+             .max = 3600 * kSecond,
+             .doc = "If lvsd restarts or crashes, this director keeps its virtual and announced addresses for this "
+                    "time, and the kernel goes on balancing. If lvsd has not started again by then, another director "
+                    "takes over. With lvsd's module a master also keeps its role while lvsd stalls for this time. With "
+                    "\"0s\" another director takes over at once. Services with `routes` are not served meanwhile, so "
+                    "with them another director takes over after `proxy_restart_lease` at the latest.",
+             .example = R"("3s")"})),
+    with_impact(Impact::none,
+                member<&Global::proxy_restart_lease>(
+                    {.key = "proxy_restart_lease",
+                     .min = 0,
+                     .max = 3600 * kSecond,
+                     .doc = "New clients of lvsd-proxy wait while lvsd restarts. If the next lvsd has not read its "
+                            "files within this time, another director takes over, which breaks the connections of the "
+                            "proxy. Raise it, and `restart_lease`, if lvsd starts slowly.",
+                     .example = R"("8s")"})),
 };
 
 constexpr std::array kNotify{
@@ -228,10 +241,10 @@ const Members& global_members() {
     return members_of<Global, kGlobal>();
 }
 const Members& metrics_members() {
-    return members_of<Metrics, kMetrics>();
+    return members_of<Metrics, kMetrics, Impact::none>();
 }
 const Members& notify_members() {
-    return members_of<Notify, kNotify>();
+    return members_of<Notify, kNotify, Impact::none>();
 }
 
 }  // namespace lvs::model

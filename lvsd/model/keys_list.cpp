@@ -31,7 +31,8 @@ struct PlainText {
 
 }  // namespace
 
-Members::Members(std::span<const Member> rows, const void* defaults) : defaults_(defaults) {
+Members::Members(std::span<const Member> rows, const void* defaults, Impact impact)
+    : defaults_(defaults), impact_(impact) {
     for (const auto& row : rows) {
         auto key = row.key;
         const auto value = row.access.get != nullptr ? row.access.get(defaults) : std::nullopt;
@@ -40,6 +41,18 @@ Members::Members(std::span<const Member> rows, const void* defaults) : defaults_
         keys_.push_back(key);
         access_.push_back(row.access);
     }
+}
+
+const KeySpec* Members::find(std::string_view key) const {
+    const auto found = std::ranges::find(keys_, key, &KeySpec::key);
+    return found != keys_.end() ? &*found : nullptr;
+}
+
+std::vector<Member> join_rows(std::initializer_list<std::span<const KeyRow>> parts) {
+    std::vector<Member> out;
+    for (const auto part : parts)
+        out.insert(out.end(), part.begin(), part.end());
+    return out;
 }
 
 }  // namespace lvs::model

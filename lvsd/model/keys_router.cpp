@@ -22,28 +22,33 @@ bool is_polled(const Tracker& tracker) {
 }
 
 constexpr std::array kRouter{
-    local(member<&VirtualRouter::interface>({.key = "interface",
-                                             .shown_to = Audience::everybody,
-                                             .required = true,
-                                             .min = 1,
-                                             .max = 15,
-                                             .doc = "The network interface that sends adverts and gets the virtual "
-                                                    "addresses. It can appear after lvsd has started.",
-                                             .example = R"("eth0")",
-                                             .chars = kInterfaceChars})),
-    member<&VirtualRouter::vrid>({.key = "vrid",
-                                  .required = true,
-                                  .min = 1,
-                                  .max = 255,
-                                  .doc = "The virtual router ID (VRID). All directors of this virtual router use the "
-                                         "same number. No other virtual router on the same network can use it.",
-                                  .example = "51"}),
-    member<&VirtualRouter::version>(
-        {.key = "version",
-         .min = 2,
-         .max = 3,
-         .doc = "The version of VRRP. Version 2 supports only IPv4 and whole seconds. Use it for old peers.",
-         .example = "3"}),
+    with_impact(Impact::two_masters, local(member<&VirtualRouter::interface>(
+                                         {.key = "interface",
+                                          .shown_to = Audience::everybody,
+                                          .required = true,
+                                          .min = 1,
+                                          .max = 15,
+                                          .doc = "The network interface that sends adverts and gets the virtual "
+                                                 "addresses. It can appear after lvsd has started.",
+                                          .example = R"("eth0")",
+                                          .chars = kInterfaceChars}))),
+    with_impact(
+        Impact::two_masters,
+        member<&VirtualRouter::vrid>({.key = "vrid",
+                                      .required = true,
+                                      .min = 1,
+                                      .max = 255,
+                                      .doc = "The virtual router ID (VRID). All directors of this virtual router use "
+                                             "the same number. No other virtual router on the same network can use it.",
+                                      .example = "51"})),
+    with_impact(
+        Impact::two_masters,
+        member<&VirtualRouter::version>(
+            {.key = "version",
+             .min = 2,
+             .max = 3,
+             .doc = "The version of VRRP. Version 2 supports only IPv4 and whole seconds. Use it for old peers.",
+             .example = "3"})),
     local(member<&VirtualRouter::priority>(
         {.key = "priority",
          .min = 1,
@@ -79,12 +84,13 @@ constexpr std::array kRouter{
          .max = kHour,
          .doc = "How long this director waits before it takes over from a master with a lower priority.",
          .example = R"("30s")"})),
-    member<&VirtualRouter::startup_delay>({.key = "startup_delay",
-                                           .min = 0,
-                                           .max = kHour,
-                                           .doc = "How long the router waits after its interface came up. Use it when "
-                                                  "a switch does not forward packets at first.",
-                                           .example = R"("10s")"}),
+    with_impact(Impact::none,
+                member<&VirtualRouter::startup_delay>({.key = "startup_delay",
+                                                       .min = 0,
+                                                       .max = kHour,
+                                                       .doc = "How long the router waits after its interface came up. "
+                                                              "Use it when a switch does not forward packets at first.",
+                                                       .example = R"("10s")"})),
     member<&VirtualRouter::families>(
         {.key = "families",
          .doc = "IPv4 and IPv6 have separate elections. With `together` the router is master for both families or for "
@@ -130,45 +136,49 @@ constexpr std::array kRouter{
                       "FAULT state and cannot be master. A tracker with a weight changes the priority.",
                .example = "[]",
                .items = "track"}),
-    local(plain_key(
-        {.key = "peers",
-         .type = ValueType::items,
-         .min = 0,
-         .max = 64,
-         .doc = "Send adverts to these directors by unicast, and accept adverts only from them. The list can have "
-                "this director, too.",
-         .example = R"(["10.0.0.3", { address = "10.9.0.3", min_ttl = 250 }])",
-         .items = "peer",
-         .otherwise = "multicast"})),
-    member<&VirtualRouter::password>({.key = "password",
-                                      .min = 1,
-                                      .max = 18,
-                                      .doc = "Only with version 2: the password in the adverts, at most 8 bytes, or "
-                                             "all 8 bytes as \"0x\" and 16 hexadecimal digits. It is sent in clear "
-                                             "text. It protects from mistakes, not from attacks.",
-                                      .example = R"("secret")"}),
-    only_where<VirtualRouter, is_version_3>(member<&VirtualRouter::checksum>(
-        {.key = "checksum",
-         .doc =
-             "The checksum of IPv4 adverts of version 3. `message`: over the message alone (RFC 9568). "
-             "`pseudo-header`: with a pseudo-header, as keepalived and FRR expect. `automatic`: with a "
-             "pseudo-header at first, then like the last advert received. lvsd accepts both when it receives adverts.",
-         .example = R"("pseudo-header")"})),
-    member<&VirtualRouter::garp_repeat>(
-        {.key = "garp_repeat",
-         .min = 0,
-         .max = 8,
-         .doc = "A new master announces its addresses to the neighbours at once, and again after each of these times. "
-                "They must be in ascending order.",
-         .example = R"(["100ms", "1s"])"}),
-    member<&VirtualRouter::garp_refresh>(
-        {.key = "garp_refresh",
-         .min = 0,
-         .max = 24 * kHour,
-         .doc = "How often a master repeats these announcements. \"0s\" means never. This corrects neighbours that "
-                "learned the MAC address of another master while the network was split. When a master receives adverts "
-                "of another master, it does not wait for this time.",
-         .example = R"("10m")"}),
+    with_impact(Impact::two_masters,
+                local(plain_key({.key = "peers",
+                                 .type = ValueType::items,
+                                 .min = 0,
+                                 .max = 64,
+                                 .doc = "Send adverts to these directors by unicast, and accept adverts only from "
+                                        "them. The list can have this director, too.",
+                                 .example = R"(["10.0.0.3", { address = "10.9.0.3", min_ttl = 250 }])",
+                                 .items = "peer",
+                                 .otherwise = "multicast"}))),
+    with_impact(
+        Impact::two_masters,
+        member<&VirtualRouter::password>(
+            {.key = "password",
+             .min = 1,
+             .max = 18,
+             .doc = "Only with version 2: the password in the adverts, at most 8 bytes, or all 8 bytes as \"0x\" and "
+                    "16 hexadecimal digits. It is sent in clear text. It protects from mistakes, not from attacks.",
+             .example = R"("secret")"})),
+    with_impact(Impact::two_masters,
+                only_where<VirtualRouter, is_version_3>(member<&VirtualRouter::checksum>(
+                    {.key = "checksum",
+                     .doc = "The checksum of IPv4 adverts of version 3. `message`: over the message alone (RFC 9568). "
+                            "`pseudo-header`: with a pseudo-header, as keepalived and FRR expect. `automatic`: with a "
+                            "pseudo-header at first, then like the last advert received. lvsd accepts both when it "
+                            "receives adverts.",
+                     .example = R"("pseudo-header")"}))),
+    with_impact(Impact::none, member<&VirtualRouter::garp_repeat>(
+                                  {.key = "garp_repeat",
+                                   .min = 0,
+                                   .max = 8,
+                                   .doc = "A new master announces its addresses to the neighbours at once, and again "
+                                          "after each of these times. They must be in ascending order.",
+                                   .example = R"(["100ms", "1s"])"})),
+    with_impact(Impact::none,
+                member<&VirtualRouter::garp_refresh>(
+                    {.key = "garp_refresh",
+                     .min = 0,
+                     .max = 24 * kHour,
+                     .doc = "How often a master repeats these announcements. \"0s\" means never. This corrects "
+                            "neighbours that learned the MAC address of another master while the network was split. "
+                            "When a master receives adverts of another master, it does not wait for this time.",
+                     .example = R"("10m")"})),
     member<&VirtualRouter::virtual_mac>(
         {.key = "virtual_mac",
          .doc = "Whether the virtual addresses have a virtual MAC address, 00:00:5e:00:01:VRID for IPv4 and "
@@ -176,13 +186,14 @@ constexpr std::array kRouter{
                 "failover. lvsd then puts the addresses on a macvlan device of its own (vrrp4.VRID.N). For IPv4 it "
                 "sets arp_ignore=1 and arp_announce=2 on the interface meanwhile.",
          .example = "true"}),
-    member<&VirtualRouter::notify>(
-        {.key = "notify",
-         .min = 1,
-         .max = 64,
-         .doc = "The absolute path of a program, and its arguments. It runs for events of this virtual router that are "
-                "in `events` of [notify], one after the other, in order.",
-         .example = R"(["/usr/local/bin/router-changed"])"}),
+    with_impact(Impact::none,
+                member<&VirtualRouter::notify>(
+                    {.key = "notify",
+                     .min = 1,
+                     .max = 64,
+                     .doc = "The absolute path of a program, and its arguments. It runs for events of this virtual "
+                            "router that are in `events` of [notify], one after the other, in order.",
+                     .example = R"(["/usr/local/bin/router-changed"])"})),
     local(member<&VirtualRouter::source4>({.key = "source4",
                                            .doc = "The source address of IPv4 adverts.",
                                            .example = R"("192.0.2.2")",
@@ -452,15 +463,16 @@ constexpr std::array kCluster{
          .doc = "Whether the directors exchange their state on the cluster link. `lvsctl status` then says whether the "
                 "other director is ready to take over and has the same configuration. VRRP does not need the link.",
          .example = "false"}),
-    member<&Cluster::name>({.key = "name",
-                            .shown_to = Audience::everybody,
-                            .min = 1,
-                            .max = kMaxName,
-                            .doc = "The name of this director, for [director.NAME], `preferred` and the status of the "
-                                   "others.",
-                            .example = R"("lb-a")",
-                            .chars = kNameChars,
-                            .otherwise = "that of `lvsd --name`, or else the host name"}),
+    with_impact(Impact::none,
+                member<&Cluster::name>(
+                    {.key = "name",
+                     .shown_to = Audience::everybody,
+                     .min = 1,
+                     .max = kMaxName,
+                     .doc = "The name of this director, for [director.NAME], `preferred` and the status of the others.",
+                     .example = R"("lb-a")",
+                     .chars = kNameChars,
+                     .otherwise = "that of `lvsd --name`, or else the host name"})),
     local(member<&Cluster::peers>(
         {.key = "peers",
          .shown_to = Audience::everybody,
@@ -554,7 +566,7 @@ constexpr std::array kAnnounce{
 }  // namespace
 
 const Members& router_members() {
-    return members_of<VirtualRouter, kRouter>();
+    return members_of<VirtualRouter, kRouter, Impact::moves_addresses>();
 }
 const Members& address_members() {
     return members_of<VirtualAddress, kAddress>();
@@ -572,14 +584,14 @@ const Members& track_members() {
     return members_of<Track, kTrack>();
 }
 const Members& tracker_members() {
-    return members_of<Tracker, kTracker>();
+    return members_of<Tracker, kTracker, Impact::moves_addresses>();
 }
 const Members& sync_group_members() {
-    return members_of<SyncGroup, kSyncGroup>();
+    return members_of<SyncGroup, kSyncGroup, Impact::moves_addresses>();
 }
 
 const Members& cluster_members() {
-    return members_of<Cluster, kCluster>();
+    return members_of<Cluster, kCluster, Impact::breaks_failover>();
 }
 
 const Members& announce_members() {
@@ -587,7 +599,7 @@ const Members& announce_members() {
 }
 
 const Members& sync_members() {
-    return members_of<Sync, kSync>();
+    return members_of<Sync, kSync, Impact::breaks_failover>();
 }
 
 }  // namespace lvs::model

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/model/late_binding.hpp"
 
+#include "lvsd/model/keys.hpp"
 #include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::model {
@@ -16,34 +17,30 @@ bool has_nat_servers(const VirtualService& service) {
 // Later requests of a bound connection would get past the rules. The address of a TLS client never changes.
 std::string_view blocker_in(const VirtualService& service, const Rules& rules) {
     if (!rules.rate_limit.rate.empty()) return "`rate_limit`";
-    const bool is_per_request = !service.passes_tls() && &rules != &service.proxy.rules;
+    const bool is_per_request = !service.runs_on(Planes::tls) && &rules != &service.proxy.rules;
     return rules.filters_clients() && is_per_request ? "`allow` or `deny` in a route" : "";
 }
 
 }  // namespace
 
 bool decides_once(const VirtualService& service) {
-    if (!service.has_routes()) return false;
-    return service.late_binding == LateBindingMode::automatic ? service.passes_tls()
-                                                              : service.late_binding == LateBindingMode::on;
+    if (service.late_binding == LateBindingMode::off) return false;
+    return service.runs_on(service.late_binding == LateBindingMode::on ? Planes::layer7 : Planes::tls);
 }
 
-std::string_view late_binding_blocker(const VirtualService& service) {
+std::string late_binding_blocker(const VirtualService& service) {
     const auto has_limit = [](const RealServer& server) { return server.upper_threshold != 0; };
-    if (!service.certificates.empty()) return "`certificates`";
-    if (service.acme) return "`acme`";
-    if (service.proxy.proxy_protocol != ProxyProtocol::off) return "`proxy_protocol`";
-    if (!service.proxy.proxy_protocol_from.empty()) return "`proxy_protocol_from`";
+    const auto& rows = service_members();
+    for (const auto& key : rows.keys()) {
+        const auto& access = rows.access(key);
+        if (access.scope.blocks_late_binding && access.get(&service) != access.get(rows.defaults()))
+            return '`' + std::string(key.key) + '`';
+    }
     if (has_wildcard(service)) return "\"*\" as its address";
-    if (service.proxy.forwarded) return "`forwarded`";
-    if (service.proxy.transparent) return "`transparent`";
     if (std::ranges::any_of(service.servers, has_limit)) return "`upper_threshold`";
-    if (service.proxy.max_client_connections != 0) return "`max_client_connections`";
-    if (service.proxy.trusted_proxies.is_given()) return "`trusted_proxies`";
-    if (service.persistence) return "`persistence`";
-    if (const auto key = blocker_in(service, service.proxy.rules); !key.empty()) return key;
+    if (const auto key = blocker_in(service, service.proxy.rules); !key.empty()) return std::string(key);
     for (const auto& route : service.routes) {
-        if (const auto key = blocker_in(service, route.rules); !key.empty()) return key;
+        if (const auto key = blocker_in(service, route.rules); !key.empty()) return std::string(key);
         if (fixed_status(route.action) >= 400) return "`respond`";
     }
     for (const auto& pool : service.pools) {

@@ -5,7 +5,7 @@
 #pragma once
 
 #include <span>
-#include <string_view>
+#include <string>
 
 #include "lvsd/model/model.hpp"
 
@@ -14,7 +14,7 @@ namespace lvs::model {
 // Whether the first bytes of a connection choose the server for the whole connection.
 [[nodiscard]] bool decides_once(const VirtualService& service);
 // The setting that keeps every connection in lvsd-proxy, such as "`proxy_protocol`". Empty: there is none.
-[[nodiscard]] std::string_view late_binding_blocker(const VirtualService& service);
+[[nodiscard]] std::string late_binding_blocker(const VirtualService& service);
 [[nodiscard]] bool may_bind_late(const VirtualService& service);
 // Whether this director looks like the gateway of the service's servers: it has an address in a network that contains a
 // server, but not the service's address. In a cluster only virtual addresses count; otherwise `own`, those of the host.

@@ -17,6 +17,7 @@
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/schema.hpp"
+#include "lvsd/model/data_plane.hpp"
 #include "lvsd/model/proxy.hpp"
 #include "lvsd/model/route_match.hpp"
 #include "lvsd/model/router.hpp"
@@ -179,16 +180,15 @@ struct VirtualService {
     LateBindingMode late_binding = LateBindingMode::automatic;  // with routes: late_binding.hpp
     ProxySettings proxy;                                        // with routes
     RouteSettings route_settings;                               // default of its routes
-    std::vector<HttpRoute> routes;                              // not empty: lvsd-proxy serves it, not IPVS
+    std::vector<HttpRoute> routes;                              // empty on Planes::layer4
     std::vector<Pool> pools;                                    // in the order in which the routes first use them
-    ServerGroup group;                                          // without routes: its only group, if it needs_proxy()
+    ServerGroup group;                                          // on Planes::tcp: its only group
     std::vector<RealServer> servers;                            // with routes: the servers of all pools, each once
     std::optional<RealServer> sorry_server;                     // serves while the service has no quorum
     std::optional<RealServer> added_servers;                    // absent: see config::add_server()
     std::vector<std::string> notify;                            // argv of a program run for its events; empty: none
-    [[nodiscard]] bool has_routes() const { return !routes.empty(); }
-    [[nodiscard]] bool is_proxied() const { return has_routes() || forward == Forward::proxy; }  // lvsd-proxy listens
-    [[nodiscard]] bool passes_tls() const { return has_routes() && routes.front().match.passes_tls(); }
+    DataPlane plane = IpvsPlane{};  // from resolve_plane(); no other member says who serves it
+    [[nodiscard]] bool runs_on(Planes planes) const { return intersect(kind_of(plane), planes); }
     [[nodiscard]] bool ends_tls() const { return acme || !certificates.empty(); }
     friend bool operator==(const VirtualService&, const VirtualService&) = default;
 };
@@ -202,20 +202,9 @@ struct VirtualService {
     return out;
 }
 
-// Whether lvsd-proxy serves this service with full NAT because of its PROXY header, whichever module is loaded.
-[[nodiscard]] inline bool leaves_header_to_proxy(const VirtualService& service) {
-    return service.forward == Forward::fullnat && !service.has_routes() &&
-           service.proxy.proxy_protocol != ProxyProtocol::off && !service.proxy_protocol_in_kernel;
-}
-
-// Like is_proxied(), for a configuration as it is written, before the director has resolved full NAT.
-[[nodiscard]] inline bool needs_proxy(const VirtualService& service) {
-    return service.is_proxied() || leaves_header_to_proxy(service);
-}
-
 // How long IPVS keeps a silent flow of this service. Absent: the timeout of the network namespace.
 [[nodiscard]] inline std::optional<Duration> ipvs_idle_timeout(const VirtualService& service) {
-    if (needs_proxy(service)) return std::nullopt;
+    if (service.runs_on(Planes::proxy)) return std::nullopt;
     if (service.proxy.idle_timeout || service.protocol != Protocol::udp) return service.proxy.idle_timeout;
     const auto addresses = addresses_of(service);
     const auto is_dns_or_ntp = [](const Endpoint& each) { return each.port == 53 || each.port == 123; };
@@ -296,8 +285,9 @@ struct Config {
     std::vector<SyncGroup> sync_groups;
     std::vector<Tracker> trackers;
     std::vector<VirtualService> services;
-    // Whether the kernel's IPVS has anything to do: services with routes do not need it.
-    [[nodiscard]] bool needs_ipvs() const { return !std::ranges::all_of(services, needs_proxy); }
+    [[nodiscard]] bool uses(Planes planes) const {
+        return std::ranges::any_of(services, [planes](const VirtualService& each) { return each.runs_on(planes); });
+    }
     friend bool operator==(const Config&, const Config&) = default;
 };
 

@@ -45,6 +45,7 @@ void add_route(VirtualService& service, RouteEntry entry) {
         service.pools.push_back(std::move(entry.pool));
     }
     service.routes.push_back(std::move(entry.route));
+    service.plane = resolve_plane(service, false);
 }
 
 void merge_pools(VirtualService& service) {

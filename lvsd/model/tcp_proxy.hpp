@@ -1,16 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Services with `forward = "proxy"`, and addresses such as "*:443".
+// Addresses such as "*:443", on which only lvsd-proxy can listen.
 #pragma once
 
 #include "lvsd/model/model.hpp"
 
 namespace lvs::model {
-
-// Whether lvsd-proxy passes each connection of the service on, without reading it.
-[[nodiscard]] inline bool is_tcp_proxy(const VirtualService& service) {
-    return service.is_proxied() && !service.has_routes();
-}
 
 // "*:443" is these two addresses: 0.0.0.0:443 and [::]:443.
 [[nodiscard]] inline std::vector<Endpoint> wildcards(std::uint16_t port) {

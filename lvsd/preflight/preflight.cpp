@@ -19,7 +19,7 @@ constexpr std::uint8_t kTcp = 6, kUdp = 17;
 // A service with routes does not count, because lvsd-proxy connects to its servers.
 bool uses_nat(const model::VirtualService& service) {
     const auto has_nat = [](const model::RealServer& server) { return is_nat(server.forward); };
-    return !needs_proxy(service) && std::ranges::any_of(service.servers, has_nat);
+    return service.runs_on(model::Planes::ipvs) && std::ranges::any_of(service.servers, has_nat);
 }
 
 // "web" or "web and 3 others".
@@ -113,7 +113,8 @@ private:
 
     void check_loops() {
         for (const auto& service : config_.services)
-            for (const auto& at : needs_proxy(service) ? addresses_of(service) : std::vector<Endpoint>())
+            for (const auto& at :
+                 service.runs_on(model::Planes::proxy) ? addresses_of(service) : std::vector<Endpoint>())
                 for (const auto& server : service.servers)
                     if (const auto& [address, port] = server.address;
                         at.address.is_unspecified() && at.address.family() == address.family() &&
@@ -262,7 +263,7 @@ private:
         const auto is_direct = [](const auto& server) { return !is_nat(server.forward); };
         if (service.late_binding == model::LateBindingMode::on)  // binds late even with a firewall
             return "With late binding, ordinary packets of clients are among them";
-        if (needs_proxy(service)) return {};
+        if (service.runs_on(model::Planes::proxy)) return {};
         if (std::ranges::any_of(service.servers, is_direct))
             return "With \"dr\" and \"tun\", ordinary packets of clients are among them";
         if (!misses_beginning) return {};
@@ -296,7 +297,7 @@ private:
         constexpr std::uint16_t kSomePort = 20000;
         if (!facts_.has_our_module || facts_.conntrack) return;
         for (const auto& service : config_.services) {
-            if (model::leaves_header_to_proxy(service)) continue;
+            if (service.runs_on(model::Planes::tcp)) continue;
             const auto server =
                 std::ranges::find(service.servers, model::Forward::fullnat, &model::RealServer::forward);
             if (server == service.servers.end() || server->address.address.family() != service.family) continue;
@@ -418,7 +419,7 @@ private:
         for (const auto family : {Family::ipv4, Family::ipv6}) {
             const auto needs = [&](const model::VirtualService& service) {
                 // Our module does full NAT without forwarding, and lvsd-proxy stands in for the kernel's own.
-                const bool is_full_exempt = facts_.has_our_module || service.proxy_protocol_in_kernel;
+                const bool is_full_exempt = facts_.has_our_module || with_stock_module(service.plane) != service.plane;
                 return uses_nat(service) && service.family == family &&
                        std::ranges::any_of(service.servers, [&](const auto& server) {
                            const auto& address = server.address.address;
@@ -460,7 +461,7 @@ std::string kube_proxy_flag(const model::Config& config) {
     bool uses_ipvs = false;
     std::set<IpAddress> addresses;
     for (const auto& service : config.services) {
-        if (needs_proxy(service) && !model::may_bind_late(service)) continue;
+        if (service.runs_on(model::Planes::proxy) && !model::may_bind_late(service)) continue;
         uses_ipvs = true;
         for (const auto& at : addresses_of(service))
             addresses.insert(at.address);

@@ -29,6 +29,11 @@ struct Rules {
 
 }  // namespace
 
+std::uint32_t protocol_version() {
+    constexpr std::uint64_t kMeaning = 1;  // raise it only if the same bytes get another meaning
+    return static_cast<std::uint32_t>(Codec<Rules>::layout<std::pair<Command, Report>>() + kMeaning);
+}
+
 Bytes encode(const Command& command) {
     return Codec<Rules>::encode(command);
 }

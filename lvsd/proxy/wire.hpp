@@ -27,7 +27,9 @@
 
 namespace lvs::proxy::wire {
 
-inline constexpr std::uint32_t kVersion = 9;
+// Changes by itself with the members of the messages.
+[[nodiscard]] std::uint32_t protocol_version();
+
 inline constexpr std::size_t kMaxCertificate = 60'000;
 inline constexpr std::size_t kPiece = std::size_t{32} * 1024;
 inline constexpr std::size_t kMaxCommand = std::size_t{1} << 30U;
@@ -91,7 +93,7 @@ struct TicketSecrets {  // for TLS session tickets; the first one encrypts
 using Command = std::variant<Put, Drop, Share, Logs, Sockets, Files, BindSocket, TicketSecrets, Renew, SetServers>;
 
 struct Hello {
-    std::uint32_t version = kVersion;
+    std::uint32_t version = protocol_version();
     friend bool operator==(const Hello&, const Hello&) = default;
 };
 struct Counted {  // since the last report of this part

@@ -83,8 +83,7 @@ void sum_up(Snapshot& snapshot, const Problems& problems) {
         sum.servers += service.servers_total;
         sum.servers_up += service.servers_up;
         sum.active_connections += service.active_connections;
-        if (!service.routes.empty() || service.forward == "proxy")
-            sum.proxied_connections += service.active_connections;
+        if (service.mode != ServiceMode::ipvs) sum.proxied_connections += service.active_connections;
         sum.connection_rate += service.traffic.connection_rate;
         sum.in_byte_rate += service.traffic.in_byte_rate;
         sum.out_byte_rate += service.traffic.out_byte_rate;

@@ -13,7 +13,7 @@ constexpr Duration kShortestHang = std::chrono::seconds(5);  // a busy lvsd must
 }  // namespace
 
 std::optional<WardenConfig> warden_config_of(const model::Config& config) {
-    const bool has_proxy = std::ranges::any_of(config.services, model::needs_proxy);
+    const bool has_proxy = config.uses(model::Planes::proxy);
     const bool has_results = has_checks(config) || !host_names_in(config).empty();  // the next lvsd needs them
     if (config.routers.empty() && !config.announcing.table && !has_proxy && !has_results) return std::nullopt;
     return WardenConfig{.lease = config.global.restart_lease, .table = config.announcing.table.value_or(0)};

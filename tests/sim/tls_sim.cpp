@@ -27,6 +27,7 @@ constexpr std::int64_t kCertificateLife = 6 * 3600;
 model::Config make_config() {
     model::Config out;
     auto& service = out.services.emplace_back();
+    service.plane = model::HttpPlane{};
     service.name = "site";
     service.match = *parse_endpoint("192.0.2.1:443");
     service.acme = true;

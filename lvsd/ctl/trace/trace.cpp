@@ -192,7 +192,7 @@ std::optional<Client> parse_client(std::string_view text) {
 
 Traced trace(const Client& client, const Service& service, const Tables& tables) {
     Traced out;
-    if (service.forward == "proxy" && !service.has_routes()) {
+    if (service.mode == state::ServiceMode::tcp) {
         out.why =
             fmt::format("lvsd-proxy takes it, and chooses a server with the scheduler {}; `access_log` shows which",
                         service.scheduler);

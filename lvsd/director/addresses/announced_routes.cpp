@@ -18,7 +18,8 @@ std::uint64_t announced_bytes(const engine::Engine& engine, const Observed& obse
     for (const auto* service : engine.service_list()) {
         const auto& config = *service->config;
         if (config.announce == model::Announce::never) continue;
-        if (config.is_proxied()) bytes += observed.proxy_totals(config.name, proxy::kWholeService).flow.in_bytes;
+        if (config.runs_on(model::Planes::proxy))
+            bytes += observed.proxy_totals(config.name, proxy::kWholeService).flow.in_bytes;
         if (service->uses_ipvs()) keys.insert(service->keys.begin(), service->keys.end());
     }
     for (const auto& key : keys)

@@ -78,7 +78,7 @@ json::array details(const std::vector<config::KeyChange>& keys) {
 json::array changed_keys(const engine::Plan& plan) {
     json::array out;
     const auto add = [&out](const std::string& object, const std::vector<config::KeyChange>& keys) {
-        for (const auto& [part, key, before, after, is_local, needs_restart] : keys)
+        for (const auto& [part, key, before, after, impact, is_local, needs_restart] : keys)
             out.push_back({{"object", object},
                            {"part", part},
                            {"key", key},

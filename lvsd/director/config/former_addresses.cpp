@@ -39,7 +39,7 @@ public:
     }
 
     Stays add_to(model::VirtualService& next, const Stays& before) const {
-        if (next.has_routes()) return add_to_pools(next, before);
+        if (next.runs_on(model::Planes::layer7)) return add_to_pools(next, before);
         std::set<Endpoint> listed;
         for (const auto& server : next.servers)
             listed.insert(server.address);

@@ -89,8 +89,8 @@ void RunningConfig::resolve(Time now, model::Config config, bool is_reload) {
     choices_.configure(engine_.config());
     // The table waits a step, and by then servers with a new address have their paths.
     if (!next.full_nat.shown.empty()) out_.add(ReadHost{&engine_.config(), engine_.binds_late()});
-    next.needs_ipvs = engine_.config().needs_ipvs();
-    next.needs_proxy = std::ranges::any_of(engine_.config().services, &model::VirtualService::is_proxied);
+    next.needs_ipvs = engine_.config().uses(model::Planes::ipvs);
+    next.needs_proxy = engine_.config().uses(model::Planes::proxy);
     resolution_.replace(std::move(next));
     resolved_.catch_up(sources());
 }

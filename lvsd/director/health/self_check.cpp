@@ -37,14 +37,15 @@ model::Config with_balancing(const model::Config& config, bool tracks_self_check
 void SelfCheck::configure(const model::Config& config, bool is_stock) {
     const bool has_others = !config.routers.empty() || config.announcing.table;
     has_services_ = !config.services.empty() && has_others && config.global.track_self_check;
-    needs_ipvs_ = has_services_ && config.needs_ipvs();
+    needs_ipvs_ = has_services_ && config.uses(model::Planes::ipvs);
     needs_checks_ = needs_forwarding4_ = needs_forwarding6_ = false;
     if (!has_services_) return;
     for (const auto& service : config.services)
         for (const auto& server : service.servers) {
             needs_checks_ = needs_checks_ || !server.checks.empty();
             const bool is_forwarded = is_stock ? is_nat(server.forward) : server.forward == model::Forward::nat;
-            if (service.is_proxied() || !is_forwarded || server.address.address.is_loopback()) continue;
+            if (service.runs_on(model::Planes::proxy) || !is_forwarded || server.address.address.is_loopback())
+                continue;
             (server.address.address.is_v4() ? needs_forwarding4_ : needs_forwarding6_) = true;
         }
 }

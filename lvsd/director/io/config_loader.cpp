@@ -75,7 +75,7 @@ ConfigLoaded read_all(const ReadConfig& request, const Places& places, const Fil
     auto out = read_named_files(std::move(loaded), places, before);
     if (bundle) out.files.bundle = request.files;
     for (const auto& service : out.loaded.config->services)
-        if (needs_proxy(service))
+        if (service.runs_on(model::Planes::proxy))
             std::ranges::copy_if(addresses_of(service), std::inserter(out.occupied, out.occupied.end()),
                                  proxy::is_occupied);
     out.has_ipvs = ::access("/proc/net/ip_vs", F_OK) == 0;

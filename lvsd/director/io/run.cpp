@@ -93,7 +93,8 @@ void validate_needs(config::Loaded& loaded, const std::string& path) {
         if (const auto& [file, text] = service.tls.client_ca; text)
             if (const auto read = proxy::add_authorities(proxy::TrustStore(X509_STORE_new()).get(), *text); !read)
                 refuse(fmt::format("has a wrong file: `client_ca` is \"{}\", but {}", file, read.error().context));
-        if (!needs_proxy(service) && service.proxy.rules.filters_clients() && ::access("/usr/sbin/nft", X_OK) != 0)
+        if (service.runs_on(model::Planes::ipvs) && service.proxy.rules.filters_clients() &&
+            ::access("/usr/sbin/nft", X_OK) != 0)
             refuse("has `allow` or `deny`, which need nft(8) with IPVS; install the package nftables");
         check(service.route_settings.tls);
         for (const auto& route : service.routes)

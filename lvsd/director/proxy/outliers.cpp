@@ -175,7 +175,7 @@ void Outliers::update(Time now, const engine::Engine& engine, const ProxyTotals&
     auto former = std::exchange(services_, {});
     for (const auto* status : engine.service_list()) {
         const auto& config = *status->config;
-        if (!config.has_routes() || config.passes_tls() || status->is_leaving) continue;
+        if (!config.runs_on(model::Planes::http) || status->is_leaving) continue;
         std::set<Endpoint> serving;
         for (const auto& server : status->servers)
             if (server.effective_weight != 0) serving.insert(server.address);

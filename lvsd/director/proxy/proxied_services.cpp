@@ -8,7 +8,6 @@
 
 #include "lvsd/model/late_binding.hpp"
 #include "lvsd/model/pools.hpp"
-#include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::director {
 namespace {
@@ -88,7 +87,7 @@ proxy::PoolConfig pool_config(const model::VirtualService& config, const model::
     how.persistence = group.persistence.value_or(config.persistence.value_or(Duration{}));
     how.persistence_zone = group.persistence ? hash_of(group.name) : out.part ^ proxy::stats_key(first);
     how.persistence_network = {first.address, std::min(config.persistence_prefix, first.address.max_prefix_length())};
-    how.shares_turns = !config.has_routes() || how.persistence != Duration{} || how.method == lc || how.method == wlc;
+    how.shares_turns = how.persistence != Duration{} || how.method == lc || how.method == wlc;
     return out;
 }
 
@@ -151,7 +150,7 @@ std::uint64_t id_with_secrets(std::uint64_t id, const model::RouteMatch& match) 
 
 void add_routes(proxy::Service& out, const engine::ServiceStatus& status, const Outliers& outliers) {
     const auto& config = *status.config;
-    out.mode = config.passes_tls() ? proxy::Mode::tls : proxy::Mode::http;
+    out.mode = config.runs_on(model::Planes::tls) ? proxy::Mode::tls : proxy::Mode::http;
     for (std::size_t i = 0; i < config.pools.size(); ++i) {
         auto& pool = out.pools.emplace_back(pool_config(config, config.pools[i]));
         pool.servers = pool_members(status, i, outliers);
@@ -199,6 +198,7 @@ void add_tcp_pool(proxy::Service& out, const engine::ServiceStatus& status) {
     out.routes.emplace_back().settings = config.route_settings;
     auto& pool = out.pools.emplace_back(pool_config(config, {.group = config.group, .scheduler = config.scheduler}));
     pool.scheduling.hashes_port = std::ranges::any_of(config.scheduler_flags, is_port_flag);
+    pool.scheduling.shares_turns = true;
     pool.scheduling.retries = config.retry;
     out.parts.insert(pool.part);
     set_tcp_servers(out, status);
@@ -206,8 +206,7 @@ void add_tcp_pool(proxy::Service& out, const engine::ServiceStatus& status) {
 
 bool is_for_workers(const engine::ServiceStatus& status) {
     const auto& config = *status.config;
-    if (!config.is_proxied() || (status.is_leaving && config.has_routes())) return false;
-    return std::holds_alternative<Endpoint>(config.match) && config.protocol == model::Protocol::tcp;
+    return config.runs_on(status.is_leaving ? model::Planes::tcp : model::Planes::proxy);
 }
 
 bool awaits_first_server(const engine::ServiceStatus& status) {
@@ -282,7 +281,7 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
             service.parts.insert(proxy::stats_key(server.address));
         service.is_encrypted = config.ends_tls();
         service.tls = {config.tls, certificates.texts(config)};
-        config.has_routes() ? add_routes(service, *status, outliers) : add_tcp_pool(service, *status);
+        config.runs_on(model::Planes::layer7) ? add_routes(service, *status, outliers) : add_tcp_pool(service, *status);
     }
     return out;
 }
@@ -316,20 +315,22 @@ void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_o
     const auto& config = *status.config;
     const auto whole = total_of(config.name, proxy::kWholeService);
     add_traffic(out.traffic, whole);
-    if (config.has_routes()) out.active_connections += whole.active;
+    std::uint64_t to_servers = 0;  // with the connections of former processes
     for (auto& server : out.servers) {
         const auto total = total_of(config.name, proxy::stats_key(server.address));
         add_traffic(server.traffic, total);
         server.active_connections += static_cast<std::uint32_t>(total.active);
-        if (!config.has_routes()) out.active_connections += total.active;  // with those of former processes
+        to_servers += total.active;
     }
-    for (std::size_t i = 0; i < config.servers.size() && !config.has_routes(); ++i)
-        out.servers.at(i).upper_threshold = config.servers[i].upper_threshold;
-    if (!config.has_routes()) {
+    if (config.runs_on(model::Planes::tcp)) {
+        out.active_connections += to_servers;
+        for (std::size_t i = 0; i < config.servers.size(); ++i)
+            out.servers.at(i).upper_threshold = config.servers[i].upper_threshold;
         const auto has_limit = [](const model::RealServer& server) { return server.upper_threshold != 0; };
         return show_queue(config.group.name, std::ranges::any_of(config.servers, has_limit),
                           total_of(config.name, proxy::pool_key("")), out);
     }
+    out.active_connections += whole.active;
     out.merges_slashes = config.proxy.merges_slashes;
     out.trusted_proxies = config.proxy.trusted_proxies.written;
     std::vector<std::vector<Endpoint>> standby(config.pools.size());
@@ -361,7 +362,7 @@ std::optional<state::LateBindingStatus> LateBinding::shown(const engine::Service
     if (status.late == engine::Late::open) return state::LateBindingStatus{.is_used = true, .summary = "used"};
     if (!model::decides_once(config)) return std::nullopt;
     if (const auto blocker = model::late_binding_blocker(config); !blocker.empty())
-        return unused(Blocker::setting, "the service has " + std::string(blocker));
+        return unused(Blocker::setting, "the service has " + blocker);
     if (extension == 0) return unused(Blocker::no_module, "lvsd's IPVS module is not loaded");
     if (!is_known) return unused(Blocker::old_module, "lvsd's IPVS module is too old");
     if (has_early_demux) return unused(Blocker::early_demux, "lvsd cannot set net.ipv4.tcp_early_demux to 0");

@@ -10,7 +10,9 @@ namespace lvs::director {
 
 void ProxyWriter::on_phase(Time, Phase phase) {
     if (phase != Phase::taking_over) return;
-    const auto has_one_writer = [](const auto& each) { return each.is_proxied() && each.select == model::Select::one; };
+    const auto has_one_writer = [](const auto& each) {
+        return each.runs_on(model::Planes::proxy) && each.select == model::Select::one;
+    };
     if (std::ranges::any_of(engine_.config().services, has_one_writer)) out_.add(KillOrphanedProxies{});
 }
 

@@ -35,7 +35,7 @@ void Planner::begin(Time now, Reload& reload) {
         reload.answers[key];
         out_.add(LookUp{key});
     }
-    reload.needs_table = !desired_.kernel.value.is_used && reload.candidate->has_ipvs && next.needs_ipvs();
+    reload.needs_table = !desired_.kernel.value.is_used && reload.candidate->has_ipvs && next.uses(model::Planes::ipvs);
     if (reload.needs_table) out_.add(ReadTable{});
     reload.deadline = now + kKnownNameWait;
 }

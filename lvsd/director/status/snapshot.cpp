@@ -288,10 +288,12 @@ std::vector<std::string> absent_overrides(const engine::Engine& engine) {
     return out;
 }
 
-state::ServiceMode service_mode(const model::VirtualService& service) {
-    if (service.has_routes()) return service.passes_tls() ? state::ServiceMode::tls : state::ServiceMode::http;
-    return service.is_proxied() ? state::ServiceMode::tcp : state::ServiceMode::ipvs;
-}
+struct ModeOfPlane {
+    state::ServiceMode operator()(const model::IpvsPlane& /*plane*/) const { return state::ServiceMode::ipvs; }
+    state::ServiceMode operator()(const model::TcpPlane& /*plane*/) const { return state::ServiceMode::tcp; }
+    state::ServiceMode operator()(const model::TlsPlane& /*plane*/) const { return state::ServiceMode::tls; }
+    state::ServiceMode operator()(const model::HttpPlane& /*plane*/) const { return state::ServiceMode::http; }
+};
 
 class ServiceBuilder {
 public:
@@ -309,10 +311,11 @@ public:
             out.fwmark = std::get<Fwmark>(config.match).value();
         }
         out.family = config.family;
-        out.mode = service_mode(config);
+        out.mode = std::visit(ModeOfPlane{}, config.plane);
         out.scheduler = config.scheduler;
-        out.forward =
-            config.is_proxied() && status.late != engine::Late::open ? "proxy" : model::to_string(config.forward);
+        out.forward = config.runs_on(model::Planes::proxy) && status.late != engine::Late::open
+                          ? "proxy"
+                          : model::to_string(config.forward);
         out.state = status.state;
         out.reason = status.reason;
         out.is_leaving = status.is_leaving;
@@ -444,7 +447,7 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
         auto& service = out.services.emplace_back(build(*status));
         const auto& config = *status->config;
         service.access = state::access_of(config.proxy.rules);
-        if (readings.proxy_totals && config.is_proxied())
+        if (readings.proxy_totals && config.runs_on(model::Planes::proxy))
             show_routes(*status, readings.proxy_totals, service,
                         readings.outliers != nullptr ? *readings.outliers : no_outliers);
         if (readings.unassigned_address != nullptr)
@@ -452,10 +455,10 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
         if (readings.fast_shares != nullptr) service.fast_path = readings.fast_shares->of(status->keys);
         if (readings.maglev != nullptr) service.maglev = readings.maglev->of(status->keys);
         if (readings.full_nat != nullptr && readings.full_nat->contains(config.name) &&
-            (!config.has_routes() || status->late == engine::Late::open))
+            (config.runs_on(model::Planes::layer4) || status->late == engine::Late::open))
             service.full_nat = readings.full_nat->at(config.name);
         service.late_binding = late.shown(*status);
-        if (config.passive_check && !config.has_routes() && out.daemon.ipvs.module == "stock")
+        if (config.passive_check && config.runs_on(model::Planes::layer4) && out.daemon.ipvs.module == "stock")
             service.reason += "; `passive_check` needs lvsd's IPVS module";
         if (const auto found = announced.find(config.name); found != announced.end()) {
             service.announced = found->second;

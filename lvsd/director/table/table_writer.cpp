@@ -37,7 +37,7 @@ void list_special_entries(const engine::Engine& engine, Desired& out) {
 std::vector<ipvs::ClientFilter> client_filters(const engine::Engine& engine) {
     const auto all = engine.service_list();
     const auto filters = [](const engine::ServiceStatus* each) {
-        return !each->config->is_proxied() && each->config->proxy.rules.filters_clients();
+        return each->config->runs_on(model::Planes::ipvs) && each->config->proxy.rules.filters_clients();
     };
     std::set<IpAddress> with_all_ports;
     for (const auto* service : all)
@@ -49,7 +49,7 @@ std::vector<ipvs::ClientFilter> client_filters(const engine::Engine& engine) {
         const auto& config = *service->config;
         if (filters(service) && !service->keys.empty())
             out.push_back({service->keys, config.proxy.rules.allow, config.proxy.rules.deny});
-        else if (!with_all_ports.empty() && !config.is_proxied() &&
+        else if (!with_all_ports.empty() && config.runs_on(model::Planes::ipvs) &&
                  std::ranges::any_of(addresses_of(config), is_beside))
             out.push_back({service->keys});
     }

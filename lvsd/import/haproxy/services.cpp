@@ -133,6 +133,7 @@ private:
             backends_.contains(outcomes.back().backend) ? *outcomes.back().backend : **backends_.begin();
         backends_ = {&backend};
         out_.forward = model::Forward::proxy;
+        out_.plane = model::TcpPlane{};
         out_.scheduler = backend.scheduler;
         out_.retry = backend.retries;
         out_.group = group_of(backend);
@@ -274,7 +275,7 @@ private:
             if (each.is_backup)
                 server.tier = static_cast<std::uint8_t>(backend.uses_all_backups ? 1 : std::min(++backups, 15));
             if (backend.cookie.empty() || !backend.is_http) server.cookie.clear();
-            server.follows_port = server.address.port == 0 && has_ports && out_.forward == model::Forward::proxy;
+            server.follows_port = server.address.port == 0 && has_ports && out_.runs_on(model::Planes::tcp);
             if (server.address.port == 0 && has_ports && !server.follows_port)
                 unsafe(backend, "a server of a route of lvsd has one port");
             if (server.address.port == 0) server.address.port = bind_.addresses.front().port;
@@ -344,7 +345,7 @@ private:
             for (const auto& server : backend->servers) {
                 protocols.insert(server.proxy_protocol);
                 out_.slow_start = std::max(out_.slow_start, server.slow_start);
-                if (server.closes_sessions && out_.has_routes())
+                if (server.closes_sessions && out_.runs_on(model::Planes::layer7))
                     scope_.note(server.source->place, "lvsd lets the requests on a failed server finish");
             }
         }

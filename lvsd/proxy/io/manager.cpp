@@ -37,7 +37,7 @@ Result<void> check_hello(std::span<const std::uint8_t> bytes) {
     const auto report = wire::decode_report(bytes);
     if (!report) return std::unexpected(report.error());
     const auto* hello = std::get_if<wire::Hello>(&*report);
-    if (hello && hello->version == wire::kVersion) return {};
+    if (hello && hello->version == wire::protocol_version()) return {};
     return fail(std::errc::protocol_not_supported, "lvsd-proxy has another version than lvsd");
 }
 

@@ -136,7 +136,7 @@ void World::remove_overridden(model::Config& config) const {
             });
         };
         const auto found = std::ranges::find_if(service.servers, has_override);
-        if (found != service.servers.end() && service.servers.size() > 1 && !service.has_routes())
+        if (found != service.servers.end() && service.servers.size() > 1 && service.routes.empty())
             service.servers.erase(found);
     }
 }

@@ -29,7 +29,8 @@ void World::check_one_writer(Host& host, const engine::Patch& patch, const ipvs:
     for (const auto& [key, entry] : patch) {
         const auto* service = find_server(*host.daemon->desired().config, key, {}).first;
         if (!entry || service == nullptr || service->select != model::Select::one) continue;
-        if (service->is_proxied()) continue;  // the entry is that of a former service, which is being removed
+        if (service->runs_on(model::Planes::proxy))
+            continue;  // the entry is that of a former service, which is being removed
         const auto is_new = [&, &at = key](const auto& dest) {
             return !sent.contains(at) || !sent.at(at).dests.contains(dest.first);
         };

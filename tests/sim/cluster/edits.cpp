@@ -43,7 +43,7 @@ model::VirtualService new_service(Random& random) {
     out.passive_check = random.chance(40);
     if (random.chance(25)) out.on_failure = model::OnFailure::remove;
     if (random.chance(15)) out.forward = model::Forward::proxy;
-    if (!out.is_proxied() && random.chance(20)) out.proxy.idle_timeout = 1h;
+    if (out.forward != model::Forward::proxy && random.chance(20)) out.proxy.idle_timeout = 1h;
     if (out.forward == model::Forward::fullnat && random.chance(30)) {
         out.proxy.proxy_protocol = model::ProxyProtocol::v2;
         out.proxy_protocol_in_kernel = random.chance(50);
@@ -128,7 +128,7 @@ std::string edit_routes(model::VirtualService& service, Random& random) {
 
 std::string edit_servers(model::VirtualService& service, Random& random) {
     auto& servers = service.servers;
-    if (service.has_routes()) return edit_routes(service, random);
+    if (!service.routes.empty()) return edit_routes(service, random);
     const auto choice = servers.empty() ? 0 : random.between(0, 5);
     const auto position = servers.begin() + (servers.empty() ? 0 : random.between(0, std::ssize(servers) - 1));
     if (choice == 0) servers.push_back(new_server(random));
@@ -168,12 +168,12 @@ std::string edit_service(model::Config& config, model::VirtualService& service, 
     if (choice == 2)
         service.more =
             service.more.empty() ? std::vector{virtual_address(random.between(0, 5))} : std::vector<Endpoint>();
-    if (choice == 3 && service.has_routes()) {
+    if (choice == 3 && !service.routes.empty()) {
         service.routes.clear();
         service.pools.clear();
         service.passive_check = false;
     } else if (choice == 3 && random.chance(30)) {
-        service.forward = service.is_proxied() ? model::Forward::nat : model::Forward::proxy;
+        service.forward = service.forward == model::Forward::proxy ? model::Forward::nat : model::Forward::proxy;
     } else if (choice == 3) {
         add_routes(service, random);
     }
@@ -224,7 +224,10 @@ config::Loaded parsed(const model::Config& edited) {
         };
         std::ranges::for_each(service.servers, follow);
         if (service.sorry_server) follow(*service.sorry_server);
-        if (!service.is_proxied()) service.proxy.stream_timeout = model::ProxySettings{}.stream_timeout;
+        service.plane = resolve_plane(service, false);
+        if (service.runs_on(model::Planes::ipvs)) service.proxy.stream_timeout = model::ProxySettings{}.stream_timeout;
+        if (fallback_of(service.plane) != model::Fallback::none)
+            service.proxy.stream_timeout = {};  // it has idle_timeout
     }
     return config::parse(config::print_brief(config, checkers::kinds()), "lvsd.toml", checkers::kinds());
 }

@@ -29,7 +29,7 @@ bool starts_down(const model::RealServer& server) {
 
 // No setting keeps this server from serving while it is healthy.
 bool is_plain(const model::VirtualService& service, const model::RealServer& server) {
-    return !service.is_proxied() && service.active == model::Active::always && service.quorum <= 1 &&
+    return service.runs_on(model::Planes::ipvs) && service.active == model::Active::always && service.quorum <= 1 &&
            service.select == model::Select::all && server.tier == 0 && server.weight.value() > 0 &&
            !is_sorry(service, server);
 }
@@ -119,7 +119,7 @@ void World::on_config(Host& host) {
         const bool removes = service.on_failure == model::OnFailure::remove;
         const bool cuts = (removes && std::ranges::any_of(service.servers, may_fail)) ||
                           model::refuses_at_zero(service) || service.select == model::Select::one ||
-                          service.active == model::Active::master || service.is_proxied();
+                          service.active == model::Active::master || service.runs_on(model::Planes::proxy);
         for (const auto& key : engine::service_keys(service)) {
             auto& shortest = host.shortest_drain.try_emplace(key, service.drain_timeout).first->second;
             shortest = std::min(shortest, cuts ? Duration{} : service.drain_timeout);
@@ -139,7 +139,7 @@ void World::on_config(Host& host) {
     follow_sessions(host);
     std::erase_if(host.requests, [&config](const auto& entry) {
         const auto [service, server] = find_server(config, entry.first.first, entry.first.second);
-        return server == nullptr || !service->has_routes() ||
+        return server == nullptr || service->runs_on(model::Planes::layer4) ||
                engine::service_keys(*service).front() != entry.first.first;
     });
     std::erase_if(host.overrides, [&servers](const auto& entry) { return !servers.contains(entry.first); });

@@ -147,7 +147,7 @@ Proxy::Outcome Proxy::request(const Endpoint& address, const std::string& path) 
 // Whenever a caller can see a service, lvsd listens for it.
 void World::check_listeners(Host& host) {
     for (const auto& service : host.daemon->desired().config->services) {
-        if (!service.is_proxied() || service.protocol != model::Protocol::tcp) continue;
+        if (service.runs_on(model::Planes::ipvs) || service.protocol != model::Protocol::tcp) continue;
         for (const auto& address : addresses_of(service))
             if (!host.daemon->worker().listens_on(address))
                 fail(host, "the status shows " + service.name + " before it listens");

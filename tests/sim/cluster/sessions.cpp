@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "lvsd/engine/convert.hpp"
-#include "lvsd/model/tcp_proxy.hpp"
 #include "tests/sim/cluster/world.hpp"
 
 namespace lvs::sim {
@@ -27,7 +26,7 @@ void World::follow_sessions(Host& host) {
     for (auto& session : host.sessions) {
         const auto [service, server] =
             find_server(*host.daemon->desired().config, session.keys.front(), session.server);
-        session.is_protected &= server != nullptr && model::is_tcp_proxy(*service) &&
+        session.is_protected &= server != nullptr && service->runs_on(model::Planes::tcp) &&
                                 service->active == model::Active::always && service->select == model::Select::all &&
                                 (!service->sorry_server || &*service->sorry_server != server);
         if (!session.is_protected) continue;

@@ -118,4 +118,28 @@ TEST(Codec, AllocatesNothingForACountWithoutEntries) {
     EXPECT_LE(list.capacity(), 4U);
 }
 
+struct OneMember {
+    bool a;
+};
+struct TwoMembers {
+    bool a;
+    std::string b;
+};
+struct SwappedMembers {
+    std::string b;
+    bool a;
+};
+
+template <class... Structs>
+std::uint64_t nested_layout() {
+    return Codec<Rules>::layout<std::variant<std::vector<std::optional<Structs>>...>>();
+}
+
+TEST(Codec, TheLayoutChangesWithEveryMember) {
+    EXPECT_NE(nested_layout<OneMember>(), nested_layout<TwoMembers>());
+    EXPECT_NE(nested_layout<TwoMembers>(), nested_layout<SwappedMembers>());
+    EXPECT_NE(nested_layout<OneMember>(), (nested_layout<OneMember, TwoMembers>()));
+    EXPECT_NE(nested_layout<std::uint16_t>(), nested_layout<std::uint32_t>());
+}
+
 }  // namespace lvs::codec_test

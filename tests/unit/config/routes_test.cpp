@@ -73,6 +73,23 @@ TEST(Groups, AreOnePoolAndSurvivePrintingWhateverTheirUsersInherit) {
                 HasSubstr("but other servers here"));
 }
 
+TEST(Groups, WarnThatIpvsSharesNoLimit) {
+    const auto warnings = [](int limit, std::string_view first, std::string_view second) {
+        const auto text = fmt::format(
+            "server_group.g.servers = [{{ address = '10.0.0.1:80', upper_threshold = {} }}]\n[virtual_service]\n"
+            "a = {{ address = '192.0.2.1:80', {} }}\nb = {{ address = '192.0.2.2:80', {} }}\n",
+            limit, first, second);
+        EXPECT_EQ(errors_of(text), "");
+        return parse(text, "f", test::kKinds).warnings;
+    };
+    const std::string ipvs = "groups = ['g']", http = "routes = [{ group = 'g' }]";
+    EXPECT_THAT(warnings(4, ipvs, ipvs).at(1).message, HasSubstr("IPVS counts `upper_threshold` for each service"));
+    EXPECT_EQ(warnings(4, ipvs, http).size(), 1U);
+    EXPECT_TRUE(warnings(4, http, http).empty());
+    EXPECT_TRUE(warnings(0, ipvs, ipvs).empty());
+    EXPECT_TRUE(warnings(4, ipvs, "servers = ['10.0.0.2']").empty());
+}
+
 TEST(Routes, AreReadAndPrinted) {
     const auto text = with(
         "{ host = 'WWW.Example.org.', path = '/api/', servers = ['10.0.0.1', { address = '10.0.0.2:8080', weight = 3 "
@@ -82,7 +99,7 @@ TEST(Routes, AreReadAndPrinted) {
     const auto loaded = parse(text, "f", test::kKinds);
     ASSERT_TRUE(loaded.config) << errors_of(text);
     const auto& service = loaded.config->services.front();
-    EXPECT_TRUE(service.is_proxied());
+    EXPECT_TRUE(service.runs_on(model::Planes::proxy));
     ASSERT_EQ(service.routes.size(), 3U);
     EXPECT_THAT(service.routes[0].match.hosts, ElementsAre("www.example.org"));
     EXPECT_THAT(service.pools[0].servers, ElementsAre(at("10.0.0.1:80"), at("10.0.0.2:8080")));
@@ -96,6 +113,7 @@ TEST(Routes, AreReadAndPrinted) {
         const auto again = parse(printed, "printed", test::kKinds);
         ASSERT_TRUE(again.config) << printed << errors_of(printed);
         EXPECT_EQ(*again.config, *loaded.config) << printed;
+        EXPECT_TRUE(again.warnings.empty()) << printed;
     }
 }
 
@@ -121,7 +139,8 @@ TEST(Routes, HaveClearErrors) {
     refused("{ servers = ['10.0.0.1:80', '10.0.0.1:80'] }", "server 10.0.0.1:80 is twice in this route");
     refused(one + ", { host = 'a', servers = [{ address = '10.0.0.1:80', weight = 2 }] }",
             "server 10.0.0.1:80 has other settings on line 5; write it the same in every route");
-    refused("{ sni = 'a.org', host = 'a.org', servers = ['10.0.0.1:80'] }", "`sni` cannot be used together with");
+    refused("{ sni = 'a.org', host = 'a.org', servers = ['10.0.0.1:80'] }",
+            "`host` and routes with `sni` cannot be used together");
     refused("{ sni = 'a.org', servers = ['10.0.0.1:80'] }, " + one,
             "some routes of this service have `sni` and others have not");
     refused(one, "`servers` and `routes` cannot be used together", "servers = ['10.0.0.9:80']");
@@ -134,7 +153,7 @@ TEST(Routes, HaveClearErrors) {
     refused("{ path = '/', webroot = '/a', group = 'web' }",
             "only one of servers, `redirect`, `respond` and `webroot`");
     refused("{ sni = 'a.org', group = 'web', sticky_cookie = 'a' }",
-            "`sni` cannot be used together with `sticky_cookie`");
+            "`sticky_cookie` and routes with `sni` cannot be used together");
     refused("{ respond = 200, timeout = '1s' }", "this route passes no HTTP to servers");
     refused("{ group = 'web', set_headers = ['X-A'] }", "`set_headers` contains \"X-A\", expected \"Name: value\"");
     refused("{ group = 'web', add_headers = [\"X-A: 1\\n\"] }", "expected one line");
@@ -262,7 +281,7 @@ TEST(TcpProxy, IsReadAndPrinted) {
     const auto loaded = parse(text, "f", test::kKinds);
     ASSERT_TRUE(loaded.config) << errors_of(text);
     EXPECT_TRUE(loaded.warnings.empty());
-    EXPECT_FALSE(loaded.config->needs_ipvs());
+    EXPECT_FALSE(loaded.config->uses(model::Planes::ipvs));
     const auto& services = loaded.config->services;
     EXPECT_THAT(addresses_of(services[0]), ElementsAre(at("0.0.0.0:5432"), at("[::]:5432")));
     EXPECT_EQ(services[0].proxy.stream_timeout, Duration{}) << "an idle session stays";
@@ -295,7 +314,8 @@ TEST(TcpProxy, HasClearErrors) {
     refused("address = '192.0.2.1:0', persistence = '1m', forward = 'proxy'", "cannot listen on every port");
     refused("address = '*:80'", "set `forward = \"proxy\"`");
     refused(ipvs + "servers = [{ address = '10.0.0.1', forward = 'proxy' }]", "works only for a whole service");
-    refused(ipvs + "proxy_protocol = 'v1'", "needs `routes`, `forward = \"fullnat\"` or `forward = \"proxy\"`");
+    refused(ipvs + "proxy_protocol = 'v1'",
+            "needs `routes` or `forward = \"proxy\"` (`forward = \"fullnat\"` has it, too)");
     refused(
         "address = '*:80', late_binding = 'on', routes = [{ group = 'web' }] }\n[server_group]\nweb = { servers = []",
         "does not work with \"*\" as its address");

@@ -83,10 +83,10 @@ TEST_F(FullNatTest, TheKernelsModuleGetsRulesOrLeavesItToTheProxy) {
         testing::AllOf(testing::HasSubstr("services_1 { type ipv4_addr . inet_service; elements = { 192.0.2.10 . 80 }"),
                        testing::HasSubstr("@services_1 masquerade")));
     EXPECT_THAT(resolve(file(kVip, kInKernel)), testing::StartsWith("lvsd-proxy serves it"));
-    EXPECT_TRUE(config_.services[0].is_proxied());
+    EXPECT_TRUE(config_.services[0].runs_on(model::Planes::proxy));
     facts_.module = Module::ours;
     (void)resolve(file(kVip, kInKernel));
-    EXPECT_FALSE(config_.services[0].is_proxied());
+    EXPECT_FALSE(config_.services[0].runs_on(model::Planes::proxy));
     EXPECT_THAT(resolve(file(kVip, "", "[2001:db8::1]:80")), testing::HasSubstr("another IP version"));
 }
 
@@ -96,13 +96,26 @@ TEST_F(FullNatTest, TheProxyWritesTheHeaderUnlessTheFileAsksForTheKernel) {
         facts_.module = module;
         EXPECT_THAT(resolve(file(kVip, "proxy_protocol = 'v2'\nidle_timeout = '7s'")),
                     HasSubstr("lvsd-proxy serves it"));
-        EXPECT_TRUE(config_.services[0].is_proxied());
+        EXPECT_TRUE(config_.services[0].runs_on(model::Planes::proxy));
         EXPECT_EQ(config_.services[0].proxy.stream_timeout, std::chrono::seconds(7));
     }
     EXPECT_THAT(resolve(file(kVip, kInKernel)), HasSubstr("must not use SYN cookies"));
     EXPECT_THAT(errors(file(kVip, "proxy_protocol_in_kernel = true")), HasSubstr("`proxy_protocol_in_kernel` needs"));
     EXPECT_THAT(to_string(parsed(file(kVip, "proxy_protocol = 'v2'\nsource_addresses = ['10.0.0.2']")).warnings.at(0)),
                 HasSubstr("`source_addresses` has no effect"));
+}
+
+TEST_F(FullNatTest, AFallbackIsValidatedAsTheProxy) {
+    using testing::HasSubstr;
+    EXPECT_THAT(errors(file(kVip, "scheduler = 'sed'", "[2001:db8::1]:80")),
+                HasSubstr("because a server has another IP"));
+    EXPECT_THAT(errors(file(kVip, "scheduler = 'sed'\nproxy_protocol = 'v2'")), HasSubstr("expected one of \"rr\""));
+    EXPECT_THAT(parsed(file(kVip, kInKernel + "\ncheck = { kind = 'tcp', via = 'service' }")).warnings.at(0).message,
+                HasSubstr("without lvsd's IPVS module; remove `via`"));
+    auto service = parsed(file(kVip)).config.value().services.at(0);
+    const auto added = config::add_server(service, *parse_endpoint("[2001:db8::1]:80"), {}, "");
+    ASSERT_FALSE(added);
+    EXPECT_THAT(added.error().context, HasSubstr("from IPVS to lvsd-proxy"));
 }
 
 TEST_F(FullNatTest, DirectorsWithTheKernelsModuleShareNoSourceUnasked) {

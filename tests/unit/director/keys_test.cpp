@@ -2,7 +2,7 @@
 //
 // No key is ignored by a reload. The test sets each key of the rows alone, and the plan must show it. Then the derived
 // fields of Desired must change, at once or while servers fail and recover. Otherwise the reload must warn, or a list
-// here must name the key.
+// here must name the key. The tests of KeysOnPlane try the keys of services, servers and routes on each data plane.
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
@@ -137,10 +137,13 @@ auto derived(const Desired& desired) {
     for (const auto& [key, service] : *desired.table)
         for (const auto& [at, dest] : service.dests)
             table.emplace_back(key, service.settings, at, dest.settings);
+    std::vector<decltype(proxy::Service::deadlines)> deadlines;
+    for (const auto& each : desired.proxy.value)
+        deadlines.push_back(each.deadlines);
     std::vector<model::CheckId> checks;  // a check with other settings has another id
     for (const auto& check : desired.checks.value)
         checks.push_back(check.id);
-    return std::tuple(table, checks, desired.kernel.value, proxied, desired.routers.value.config.routers,
+    return std::tuple(table, checks, desired.kernel.value, proxied, deadlines, desired.routers.value.config.routers,
                       desired.exports.value, desired.warden.value);
 }
 
@@ -160,8 +163,11 @@ auto history(Rig& rig) {
     return out;
 }
 
-void warm_up(Rig& rig) {
-    rig.host.full_nat.module = FullNatFacts::Module::ours;
+const std::string kOnStockModule = "# the host has the kernel's own module\n";
+
+void warm_up(Rig& rig, const std::string& text) {
+    rig.host.full_nat.module = text.contains(kOnStockModule) ? FullNatFacts::Module::stock : FullNatFacts::Module::ours;
+    rig.host.full_nat.paths[*IpAddress::parse("10.0.0.1")] = {"eth1", {}, *IpAddress::parse("10.0.0.254"), 24};
     rig.host.full_nat.has_idle_timeout = true;
     rig.wait(std::chrono::seconds(2));
 }
@@ -171,7 +177,7 @@ const auto& history_without_reload(const std::string& text) {
     static std::map<std::string, decltype(history(std::declval<Rig&>()))> known;
     if (!known.contains(text)) {
         Rig rig(text);
-        warm_up(rig);
+        warm_up(rig, text);
         known.emplace(text, history(rig));
     }
     return known.at(text);
@@ -179,7 +185,7 @@ const auto& history_without_reload(const std::string& text) {
 
 bool has_effect(const std::string& before, const std::string& after, bool needs_restart) {
     Rig changed(before);
-    warm_up(changed);
+    warm_up(changed, before);
     const auto answer = changed.apply(after);
     EXPECT_THAT(answer.text, testing::HasSubstr(R"("keys":[{)")) << after << answer.error_text;
     const auto warns = [](const std::string& line) { return line.contains("only after a restart"); };
@@ -220,6 +226,152 @@ TEST(Keys, AReloadAppliesEachKeyOrWarns) {
             EXPECT_EQ(found == Found::no_effect, kOfDrivers.contains(name) || kOfSituations.contains(name)) << name;
         }
 }
+
+// ---- each data plane --------------------------------------------------------------------------------------
+
+struct PlaneCase {
+    std::string name;
+    model::DataPlane plane;
+    std::string service{}, route{};  // their keys; without `route` there is none
+    std::string other_server = "10.0.0.2:80";
+};
+
+void PrintTo(const PlaneCase& each, std::ostream* out) {
+    *out << each.name;
+}
+
+std::vector<PlaneCase> plane_cases() {
+    using model::Fallback;
+    using model::TcpPlane;
+    const std::string full_nat = "forward = 'fullnat'\n";
+    const auto header = full_nat + "proxy_protocol = 'v2'\n";
+    const auto in_kernel = header + "proxy_protocol_in_kernel = true\n";
+    return {{"ipvs", model::IpvsPlane{}},
+            {"tcp", TcpPlane{}, "forward = 'proxy'\n"},
+            {"tls", model::TlsPlane{}, "late_binding = 'off'\n", "sni = 'a.example.org'\n"},
+            {"http", model::HttpPlane{}, "", "host = 'a.example.org'\npath = '/a/'\n"},
+            {"fallback_for_family", TcpPlane{Fallback::other_family}, full_nat, "", "[2001:db8::2]:80"},
+            {"fallback_for_header", TcpPlane{Fallback::proxy_protocol}, header},
+            {"fallback_for_module", TcpPlane{Fallback::stock_module}, in_kernel + kOnStockModule}};
+}
+
+class KeysOnPlane : public testing::TestWithParam<PlaneCase> {
+protected:
+    // `more` are further keys of the service.
+    static std::string file_for(std::string_view table, std::string_view more) {
+        const auto& plane = GetParam();
+        const auto place = [table](std::string_view name) { return name == table ? "@" : ""; };
+        auto out = fmt::format("[virtual_service.s]\naddress = '192.0.2.1:80'\nchecks = ['tcp', 'http']\n{}{}\n{}",
+                               plane.service, more, place("service"));
+        if (!plane.route.empty()) out += "[[virtual_service.s.routes]]\n" + plane.route + place("route");
+        for (const auto& address : {plane.other_server, std::string("10.0.0.1:80")})
+            out += fmt::format("[[virtual_service.s.{}servers]]\naddress = '{}'\nweight = 10\n",
+                               plane.route.empty() ? "" : "routes.", address);
+        return out + place("server") +
+               "[announce]\ntable = 9\n[virtual_router.web]\ninterface = 'eth0'\nvrid = 1\naddresses = "
+               "['192.0.2.1/24']\n";
+    }
+
+    static std::string without_key(std::string text) { return text.erase(text.find('@'), 1); }
+    static bool is_clean(const config::Loaded& loaded) { return loaded.config && loaded.warnings.empty(); }
+
+    // Many keys act only beside others. Each table gets all such texts that are valid on this plane.
+    static std::vector<Section> tables() {
+        std::vector<Section> out{{"service", model::service_members(), {}}, {"server", model::server_members(), {}}};
+        if (!GetParam().route.empty()) out.push_back({"route", model::http_route_members(), {}});
+        for (const auto* more :
+             {"",
+              "scheduler = 'mh'\npersistence = '1m'\nupper_threshold = 9000\nquorum = 11\nsorry_server = '10.0.0.9:80'",
+              "forward = 'tun'\ntunnel = 'gue'\ntunnel_port = 9", "forward = 'tun'\ntunnel_port = 9",
+              "rate_limit = '1/s'\naccess_log = 'text'",
+              "certificates = ['/a.pem']\nclient_ca = '/ca.pem'\nserver_tls = true\nserver_client_certificate = "
+              "'/a.pem'"}) {
+            if (!is_clean(parsed(without_key(file_for("service", more))))) continue;
+            for (auto& table : out)
+                table.texts.push_back(file_for(table.name, more));
+        }
+        return out;
+    }
+
+    static auto at_start(const std::string& text) {
+        Rig rig(text);
+        warm_up(rig, text);
+        return derived(rig.desired());
+    }
+
+    // Whether lvsd takes one of the values without a diagnostic, and none has an effect.
+    static bool is_ignored(const Section& table, std::string_view key, const std::vector<std::string>& values) {
+        static std::map<std::string, std::pair<model::Config, decltype(at_start(""))>> known;
+        bool is_taken = false;
+        for (const auto& text : table.texts) {
+            const auto before = without_key(text);
+            if (!known.contains(before)) known.try_emplace(before, parsed(before).config.value(), at_start(before));
+            for (const auto& value : values) {
+                const auto after = with_key(text, key, value);
+                const auto loaded = parsed(after);
+                if (!is_clean(loaded) || loaded.config == known.at(before).first) continue;
+                if (at_start(after) != known.at(before).second || has_effect(before, after, false)) return false;
+                is_taken = true;
+            }
+        }
+        return is_taken;
+    }
+};
+
+// For a setting that lvsd-proxy gets as it is, the effect ends with the message to the workers.
+TEST_P(KeysOnPlane, EachHasAnEffectOrGetsADiagnostic) {
+    const auto text = without_key(file_for("service", ""));
+    Rig rig(text);
+    warm_up(rig, text);
+    ASSERT_TRUE(is_clean(parsed(text)));
+    ASSERT_TRUE(rig.desired().config->services.at(0).plane == GetParam().plane);
+    for (const auto& table : tables())
+        for (const auto& key : table.members.keys()) {
+            const auto name = fmt::format("{}.{}", table.name, key.key);
+            if (kOfDrivers.contains(name) || kOfSituations.contains(name)) continue;
+            if (name == "server.name") continue;  // the next test finds it in the status
+            if (name == "service.forward" && fallback_of(GetParam().plane) != model::Fallback::none)
+                continue;  // "proxy" is the same
+            if (key.type != ValueType::choice) {
+                EXPECT_FALSE(is_ignored(table, key.key, {std::string(key.example)})) << name;
+                continue;
+            }
+            for (const auto choice : key.choices)
+                EXPECT_FALSE(is_ignored(table, key.key, {fmt::format("'{}'", choice)})) << name << " = " << choice;
+        }
+}
+
+// tests/netns/status/test_secrets.py does the same for all sections and all outputs of a running lvsd.
+TEST_P(KeysOnPlane, OnlyPublicTextsReachThePlanOrTheStatus) {
+    for (const auto& table : tables())
+        for (const auto& key : table.members.keys()) {
+            const bool is_public = key.audience() == Audience::everybody;
+            if (is_public && key.key != "name") continue;  // a name proves that the search works
+            auto text = table.texts.front();
+            if (key.key == "redirect" || key.key == "body")  // they need a route without servers
+                text = without_key(text) + "[[virtual_service.s.routes]]\n" +
+                       (key.key == "body" ? "respond = 200\n@" : "@");
+            std::string marked;
+            for (const auto* value : {"'zqxj'", "'/zqxj/'", "['zqxj']", "['/zqxj']", "['503: zqxj']"})
+                if (marked.empty() && parsed(with_key(text, key.key, value)).config)
+                    marked = with_key(text, key.key, value);
+            if (marked.empty()) {
+                EXPECT_FALSE(intersect(table.members.access(key).scope.planes, kind_of(GetParam().plane)))
+                    << key.key << ": give it a valid value";
+                continue;
+            }
+            Rig rig(without_key(table.texts.front()));
+            warm_up(rig, text);
+            EXPECT_EQ(rig.plan(marked, false).text.contains("zqxj"), is_public) << table.name << '.' << key.key;
+            ASSERT_EQ(rig.apply(marked).error_text, "");
+            Readings readings{};
+            readings.proxy_totals = [](const std::string&, std::uint64_t) { return proxy::StatsTable::Total{}; };
+            const auto output = state::to_json(rig.director.status(readings));
+            EXPECT_EQ(output.contains("zqxj"), is_public) << table.name << '.' << key.key;
+        }
+}
+
+INSTANTIATE_TEST_SUITE_P(All, KeysOnPlane, testing::ValuesIn(plane_cases()), testing::PrintToStringParamName());
 
 }  // namespace
 }  // namespace lvs::director

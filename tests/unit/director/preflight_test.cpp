@@ -222,7 +222,7 @@ TEST_F(Machine, WithLateBindingBehindARuleAgainstInvalidPackets) {
     around_.ruleset = loaded(
         "table inet filter {\n\tchain input {\n\t\ttype filter hook input priority filter; policy accept;\n"
         "\t\tct state invalid drop\n\t}\n}\n");
-    config_.services.front().routes.emplace_back();
+    config_.services.front().plane = model::HttpPlane{};
     EXPECT_THAT(texts(warnings_for()), IsEmpty());
     config_.services.front().late_binding = model::LateBindingMode::on;
     EXPECT_THAT(texts(warnings_for()), ElementsAre(HasSubstr("With late binding")));
@@ -248,7 +248,7 @@ TEST_F(Machine, WithAFirewallThatKeepsEverythingOut) {
                                         HasSubstr("drops connections of clients to this service")));
     EXPECT_EQ(all.front().command, "nft insert rule inet filter input meta l4proto 112 accept");
     EXPECT_EQ(all.back().command, "nft insert rule inet filter input tcp dport 80 accept");
-    config_.services.front().routes.emplace_back();
+    config_.services.front().plane = model::HttpPlane{};
     EXPECT_THAT(texts(warnings_for()), testing::Not(testing::Contains(HasSubstr("UDP port 8848"))));
     config_.services.front().late_binding = model::LateBindingMode::on;
     EXPECT_THAT(texts(warnings_for()), testing::Contains(HasSubstr("UDP port 8848"))) << "bound connections are told";

@@ -201,8 +201,10 @@ TEST_F(Proxied, AreNotInTheTableOfTheKernel) {
     auto config = engine_.config();
     auto routes = std::exchange(config.services[0].routes, {});
     auto pools = std::exchange(config.services[0].pools, {});
+    config.services[0].plane = model::IpvsPlane{};
     engine_.configure(now_, config, changes_);
     EXPECT_EQ(engine::dests(engine_, engine::kVip), "10.0.0.1:80=3 10.0.0.2:80=0");
+    config.services[0].plane = model::HttpPlane{};
     config.services[0].routes = routes;
     config.services[0].pools = pools;
     engine_.configure(now_, config, changes_);
@@ -271,7 +273,7 @@ TEST_F(Proxied, TcpConnectionsEndWhenIpvsWouldLoseThem) {
     auto config = engine_.config();
     auto& site = config.services[0];
     engine::set_routes(site, {});
-    site.forward = model::Forward::proxy;
+    site.plane = model::TcpPlane{};
     site.scheduler = "sed";
     site.on_failure = model::OnFailure::remove;
     now_ += 1h;
@@ -296,6 +298,7 @@ struct ProxiedLate : Proxied {
     ProxiedLate() {
         engine::set_routes(config_.services[0], {route("", {kOne, kTwo})});
         config_.services[0].routes[0].match.snis = {"a.org"};
+        config_.services[0].plane = model::TlsPlane{};
         engine_.on_late_binding(now_, Family::ipv4, engine::LateBindingSupport::all, changes_);
         engine_.on_own_addresses(now_, {Prefix{kSorry.address, 24}}, changes_);
     }

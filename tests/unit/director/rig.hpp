@@ -31,9 +31,9 @@ public:
         return answer_.value();
     }
 
-    dbus::Answer plan(const std::string& text) {
+    dbus::Answer plan(const std::string& text, bool is_authorized = true) {
         file_ = parsed(text);
-        return command(dbus::Plan{});
+        return command(dbus::Plan{.is_authorized = is_authorized});
     }
 
     dbus::Answer apply(const std::string& text) {

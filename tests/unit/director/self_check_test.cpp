@@ -79,7 +79,7 @@ TEST(SelfCheck, ChecksThatCannotRunCountWhereThereAreChecks) {
 
 TEST(SelfCheck, AFaultOfTheProxyCountsAtOnce) {
     auto proxied = config(model::Forward::nat);
-    proxied.services.front().routes.emplace_back();
+    proxied.services.front().plane = model::HttpPlane{};
     SelfCheck self_check;
     self_check.configure(proxied);
     EXPECT_FALSE(self_check.update(at(0s), kNoIpvs)) << "the proxy needs no IPVS";

@@ -15,6 +15,7 @@ inline constexpr const char* kVip = "192.0.2.10:80";
 inline void set_routes(model::VirtualService& service, const std::vector<model::RouteEntry>& entries) {
     service.routes.clear();
     service.pools.clear();
+    service.plane = resolve_plane(service, false);
     for (const auto& entry : entries)
         add_route(service, entry);
     merge_pools(service);

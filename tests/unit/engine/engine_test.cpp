@@ -40,7 +40,7 @@ Engine two_servers(model::OnFailure on_failure = model::OnFailure::weight0) {
 
 TEST(Engine, AServiceThatOnlyRedirectsIsUpAndHasItsQuorum) {
     auto web = service("web", kVip, {});
-    web.routes.emplace_back().action = model::Redirect{"https"};
+    add_route(web, {.route = {.action = model::Redirect{"https"}}});
     Engine engine;
     Changes changes;
     engine.configure(at(0s), config_of({web}), changes);

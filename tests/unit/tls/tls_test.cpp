@@ -35,6 +35,7 @@ std::vector<CertificateFiles::File> bad_files() {
 model::Config site(std::vector<std::string> patterns) {
     model::Config out;
     auto& service = out.services.emplace_back();
+    service.plane = model::HttpPlane{};
     service.name = "site";
     service.match = *parse_endpoint("192.0.2.1:443");
     service.acme = patterns.empty();

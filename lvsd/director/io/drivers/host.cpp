@@ -16,7 +16,7 @@ namespace lvs::director {
 namespace {
 
 bool detect_late_binding(LateBinding& late, const model::Config& config, bool has_entries, ipvs::Sysctls& sysctls) {
-    const bool is_wanted = has_entries || std::ranges::any_of(config.services, &model::VirtualService::is_proxied);
+    const bool is_wanted = has_entries || config.uses(model::Planes::proxy);
     const auto found = is_wanted ? ipvs::find_extension() : std::uint16_t{0};
     // The lookup can fail for lack of file descriptors, and that must not end the bound connections. Only our module
     // has this version file.
