@@ -299,20 +299,21 @@ protected:
         return derived(rig.desired());
     }
 
-    // Whether lvsd takes one of the values without a diagnostic, and none has an effect.
-    static bool is_ignored(const Section& table, std::string_view key, const std::vector<std::string>& values) {
+    // Whether lvsd takes the value without a diagnostic, and it never has an effect.
+    static bool is_ignored(const Section& table, const KeySpec& key, std::string_view value) {
         static std::map<std::string, std::pair<model::Config, decltype(at_start(""))>> known;
         bool is_taken = false;
         for (const auto& text : table.texts) {
             const auto before = without_key(text);
             if (!known.contains(before)) known.try_emplace(before, parsed(before).config.value(), at_start(before));
-            for (const auto& value : values) {
-                const auto after = with_key(text, key, value);
-                const auto loaded = parsed(after);
-                if (!is_clean(loaded) || loaded.config == known.at(before).first) continue;
-                if (at_start(after) != known.at(before).second || has_effect(before, after, false)) return false;
-                is_taken = true;
-            }
+            // A choice that silently acts as the default would differ from another choice, too.
+            const bool has_key = text.contains(fmt::format("\n{} = ", key.key));
+            if (key.type == ValueType::choice && has_key && text != table.texts.front()) continue;
+            const auto after = with_key(text, key.key, value);
+            const auto loaded = parsed(after);
+            if (!is_clean(loaded) || loaded.config == known.at(before).first) continue;
+            if (at_start(after) != known.at(before).second || has_effect(before, after, false)) return false;
+            is_taken = true;
         }
         return is_taken;
     }
@@ -333,11 +334,11 @@ TEST_P(KeysOnPlane, EachHasAnEffectOrGetsADiagnostic) {
             if (name == "service.forward" && fallback_of(GetParam().plane) != model::Fallback::none)
                 continue;  // "proxy" is the same
             if (key.type != ValueType::choice) {
-                EXPECT_FALSE(is_ignored(table, key.key, {std::string(key.example)})) << name;
+                EXPECT_FALSE(is_ignored(table, key, key.example)) << name;
                 continue;
             }
             for (const auto choice : key.choices)
-                EXPECT_FALSE(is_ignored(table, key.key, {fmt::format("'{}'", choice)})) << name << " = " << choice;
+                EXPECT_FALSE(is_ignored(table, key, fmt::format("'{}'", choice))) << name << " = " << choice;
         }
 }
 
