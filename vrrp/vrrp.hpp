@@ -39,7 +39,7 @@
 //     a virtual MAC there is no last advert: it would draw that address to the loser's port of the switch.
 //   - A master with a penalty cannot serve, so a backup without one replaces it even without preemption, and without
 //     a preempt delay. The backup knows a penalty by a priority that falls to kMaxPenalizedPriority or below. With
-//     Config::expects_handicaps every such priority counts, except after Failover.
+//     Config::expects_penalties every such priority counts, except after Failover.
 //   - Late: if a machine did not run for so long that another router has probably taken over, it listens first. A
 //     master steps down and listens for one interval plus skew. A backup listens for the same time. A driver must
 //     pass on all received packets before it calls advance().

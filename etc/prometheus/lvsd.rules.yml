@@ -192,7 +192,7 @@ groups:
           summary: "lvsd on {{ $labels.instance }} refused the new configuration"
           description: "It keeps using the old one. The reason: journalctl -u lvsd LVSD_EVENT=reload-refused. Correct the file before you restart lvsd."
 
-      - alert: LvsdAddressUnheld
+      - alert: LvsdAddressUnassigned
         expr: lvsd_alert{kind="address-unassigned"} == 1
         for: 1m
         labels: { severity: critical }

@@ -78,7 +78,7 @@ std::string summary_of(const std::map<IpAddress, Preference>& levels) {
             list += fmt::format("{}{}{}", list.empty() ? "" : ", ", to_string(address),
                                 level == Preference::full ? "" : " (low preference)");
     }
-    if (list.size() <= peers::kMaxAnnounced) return list.empty() ? std::string(kNothingAnnounced) : list;
+    if (list.size() <= peers::kMaxAnnounced) return list.empty() ? "nothing" : list;
     return fmt::format("{} addresses{}", all, reserves == 0 ? "" : fmt::format(" ({} low preference)", reserves));
 }
 
@@ -107,9 +107,8 @@ std::optional<Time> Announcer::deadline() const {
     return due == Time::max() ? std::nullopt : std::optional(due);
 }
 
-bool Announcer::announces_anything() const {
-    return std::ranges::any_of(announcements_.levels(),
-                               [](const auto& each) { return each.second != Preference::withdrawn; });
+bool has_announced(const std::map<IpAddress, Preference>& levels) {
+    return std::ranges::any_of(levels, [](const auto& each) { return each.second != Preference::withdrawn; });
 }
 
 void Announcer::leave(Time now, Duration timeout) {
@@ -125,9 +124,10 @@ void Announcer::on_traffic(Time now, std::uint64_t bytes, std::vector<events::Ev
 
 void Announcer::describe(const model::Config& config, state::Cluster& out) const {
     if (!config.announcing.table) return;
-    out.membership = to_string(table_ ? withdrawal_.membership() : peers::Membership::starting);
+    out.membership = table_ ? withdrawal_.membership() : peers::Membership::starting;
     out.membership_reason = withdrawal_.reason();
     out.announces = summary();
+    out.is_announcing = announces_anything();
 }
 
 std::map<std::string, std::string> Announcer::shown(const engine::Engine& engine, const std::string& failure) const {

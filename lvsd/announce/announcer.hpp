@@ -18,9 +18,9 @@ namespace lvs::announce {
 
 // One Offer for each service with `announce`.
 [[nodiscard]] std::vector<Offer> offers_of(const std::vector<const engine::ServiceStatus*>& services);
-inline constexpr std::string_view kNothingAnnounced = "nothing";
 // The addresses as text, or their number if there are many.
 [[nodiscard]] std::string summary_of(const std::map<IpAddress, Preference>& levels);
+[[nodiscard]] bool has_announced(const std::map<IpAddress, Preference>& levels);  // not all are withdrawn
 // Whether IPVS is to take over TCP connections that it does not know (net.ipv4.vs.sloppy_tcp).
 [[nodiscard]] bool adopts_connections(const model::Config& config);
 
@@ -52,7 +52,7 @@ public:
     // By service: "announced", as the status shows it. `failure`: why the routes could not be written.
     [[nodiscard]] std::map<std::string, std::string> shown(const engine::Engine& engine,
                                                            const std::string& failure) const;
-    [[nodiscard]] bool announces_anything() const;
+    [[nodiscard]] bool announces_anything() const { return has_announced(announcements_.levels()); }
     [[nodiscard]] std::string summary() const { return summary_of(announcements_.levels()); }
     void describe(const model::Config& config, state::Cluster& out) const;
 

@@ -277,13 +277,14 @@ struct Release : RouterCommand {
 // ---- this director among active ones ----------------------------------------------------------------------
 
 // Sends the command, and prints the membership until it is stable. Fails if it is then not `goal`.
-int change_membership(const Context& context, const MethodCall& order, std::string_view goal) {
+int change_membership(const Context& context, const MethodCall& order, state::Membership goal) {
+    using enum state::Membership;
     const auto before = state_for_json(context);
     const auto answer = ask(context.source, order);
     if (!answer) return report_error(answer.error());
     report_json(*answer);
     report_changed(!before || (before->cluster.membership != goal &&
-                               before->cluster.membership != (goal == "left" ? "leaving" : "starting")));
+                               before->cluster.membership != (goal == left ? leaving : starting)));
     warn_unless_stored(json::parse(*answer));
     for (std::string shown;; std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
         const auto overview = fetch_overview(context.source, {});
@@ -291,8 +292,8 @@ int change_membership(const Context& context, const MethodCall& order, std::stri
         const auto& cluster = overview->cluster;
         const auto line = printable(member_text(*overview)) + '\n';
         if (!context.json && std::exchange(shown, line) != line && print(line) != 0) return kFailed;
-        if (cluster.membership == "leaving" || cluster.membership == "starting") continue;
-        if (cluster.membership == goal || cluster.membership.empty()) return kDone;
+        if (cluster.membership == leaving || cluster.membership == starting) continue;
+        if (cluster.membership == goal || cluster.membership == none) return kDone;
         return report_failure("somebody else has given the opposite order meanwhile");
     }
 }
@@ -306,7 +307,7 @@ public:
             "addresses are withdrawn and this command ends. The order survives restarts; lvsctl return ends it.");
     }
     int run(const Context& context) override {
-        return change_membership(context, {"Leave", {CallOptions{{"force", force_}}}}, "left");
+        return change_membership(context, {"Leave", {CallOptions{{"force", force_}}}}, state::Membership::left);
     }
 
 private:
@@ -315,7 +316,7 @@ private:
 
 struct Join : Command {
     void declare(CLI::App& app) override { app.footer("Addresses whose servers are up are announced at once."); }
-    int run(const Context& context) override { return change_membership(context, {"Join"}, "joined"); }
+    int run(const Context& context) override { return change_membership(context, {"Join"}, state::Membership::joined); }
 };
 
 constexpr std::array kChange{

@@ -51,7 +51,8 @@ void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
          {fmt::format("{}; lvsd {}, up {}", role_text(snapshot), daemon.version, short_span(view.now - daemon.started)),
           Style::bold},
          view.width);
-    if (!snapshot.routers.empty() && !cluster.membership.empty()) wrap(out, {member_text(snapshot)}, view.width);
+    if (!snapshot.routers.empty() && cluster.membership != state::Membership::none)
+        wrap(out, {member_text(snapshot)}, view.width);
     for (const auto& peer : cluster.peers()) {
         wrap(out, peer_cell(peer, view.now), view.width);
         if (peer.connections) wrap(out, connections_cell(daemon.totals.ipvs_connections(), peer), view.width);
@@ -260,13 +261,14 @@ std::string overrides_text(const Snapshot& snapshot, const View& view) {
 
 std::string member_text(const Snapshot& snapshot) {
     const auto& cluster = snapshot.cluster;
-    if (cluster.membership.empty()) return cluster.name + " has no [announce]";
+    if (cluster.membership == state::Membership::none) return cluster.name + " has no [announce]";
     return fmt::format("{} {}{}{}", cluster.name, membership_text(cluster.membership, cluster.announces),
                        cluster.membership_reason.empty() ? "" : ": ", cluster.membership_reason);
 }
 
 std::string role_text(const Snapshot& snapshot) {
-    if (snapshot.routers.empty() && !snapshot.cluster.membership.empty()) return member_text(snapshot);
+    if (snapshot.routers.empty() && snapshot.cluster.membership != state::Membership::none)
+        return member_text(snapshot);
     std::size_t all = 0, masters = 0, backups = 0;
     for (const auto& router : snapshot.routers)
         for (const auto& instance : router.instances) {

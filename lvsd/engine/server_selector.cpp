@@ -169,13 +169,13 @@ struct Shown {
 
 Shown shown_taken_out(const ServerStatus& status, const Server& server) {
     const auto& admin = *status.overrides.admin;
-    const auto reason = fmt::format("{}{}{}", to_string(admin.mode), admin.reason.empty() ? "" : ": ", admin.reason);
+    const auto note = admin.reason.empty() ? "" : ": " + admin.reason;
+    const auto reason = std::string(to_string(admin.mode)) + note;
     switch (admin.mode) {
         case Admin::disabled:
             return {ServerState::down, reason};
         case Admin::draining:
-            if (server.drained)
-                return {ServerState::drained, "drained" + reason.substr(std::string("draining").size())};
+            if (server.drained) return {ServerState::drained, "drained" + note};
             return {ServerState::draining, reason + connections_left(status)};
         case Admin::maintenance:
             return {ServerState::maintenance, reason + (server.drained ? "" : connections_left(status))};

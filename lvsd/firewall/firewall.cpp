@@ -156,7 +156,7 @@ std::string printable(std::string text) {
     return text;
 }
 
-// ---- the way of the packets -------------------------------------------------------------------------------
+// ---- the path of the packets ------------------------------------------------------------------------------
 
 // Priorities of hooks: those of conntrack, and those of our module (ipvs/kmod/packet/nf_hooks.c).
 constexpr int kConntrack = -200, kIpvsInput = 98, kIpvsForward = 99;
@@ -179,10 +179,10 @@ Packet with_states(Packet packet, std::uint32_t states) {
     return packet;
 }
 
-class Way {
+class Traversal {
 public:
     // `states`: the conntrack state in which the packets reach IPVS.
-    Way(const Path& path, std::uint32_t states, std::uint16_t least_port) {
+    Traversal(const Path& path, std::uint32_t states, std::uint16_t least_port) {
         const auto* key = std::get_if<ipvs::AddressKey>(&path.service);
         const End client{.least_port = least_port};
         const End service = key != nullptr ? End{key->address.address, key->address.port} : End{};
@@ -292,8 +292,8 @@ Judgement judge_passage(const Ruleset& ruleset, const Passage& passage) {
 Judgement judge_clients(const Ruleset& ruleset, Tracking tracking, const Path& path, std::uint16_t least_port) {
     Judgement out{.least_port = least_port};
     for (const auto states : {states_of(path, tracking), kUntracked}) {
-        const Way way(path, states, least_port);
-        for (const auto& passage : way.passages()) {
+        const Traversal traversal(path, states, least_port);
+        for (const auto& passage : traversal.passages()) {
             merge(out, judge_passage(ruleset, passage));
             if (!out.blocker.empty()) return out;
         }

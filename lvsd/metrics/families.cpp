@@ -146,7 +146,7 @@ const std::array kPeer{
         [](Samples& out, const PeerRow& row) { out.add(row.peer.state == state::PeerState::present ? 1 : 0); }},
     Family<PeerRow>{"lvsd_peer_same_tables", kGauge, "1 if its announced services have the same Maglev tables as ours.",
                     [](Samples& out, const PeerRow& row) {
-                        if (!row.peer.membership.empty()) out.add(row.peer.same_tables ? 1 : 0);
+                        if (row.peer.membership != state::Membership::none) out.add(row.peer.same_tables ? 1 : 0);
                     }},
     Family<PeerRow>{"lvsd_peer_contested_routers", kGauge, "Virtual routers of which both directors are master.",
                     [](Samples& out, const PeerRow& row) { out.add(row.peer.contested.size()); }},

@@ -50,6 +50,15 @@ constexpr auto& words(PeerState) {
     return kPeerStates;
 }
 
+// A director's state in an active-active cluster behind routers. `none`: it has no [announce].
+enum class Membership : std::uint8_t { none, starting, joined, leaving, left };
+inline constexpr std::array kMemberships{Word{Membership::none, ""}, Word{Membership::starting, "starting"},
+                                         Word{Membership::joined, "joined"}, Word{Membership::leaving, "leaving"},
+                                         Word{Membership::left, "left"}};
+constexpr auto& words(Membership) {
+    return kMemberships;
+}
+
 // The faults of a machine that both `lvsd --check` and the running lvsd notice.
 enum class HostFault : std::uint8_t { none, missing_interface, unassigned_address, adverts_dropped, forwarding_off };
 inline constexpr std::array kHostFaults{

@@ -31,7 +31,7 @@ namespace lvs::protobuf {
 LVS_PROTO_FIELDS(peers::Role, router, role);
 LVS_PROTO_FIELDS(peers::SyncState, is_on, wants, served, count);
 LVS_PROTO_FIELDS(peers::SpotCheck, asks, samples, answers, missing);
-LVS_PROTO_FIELDS(peers::Announcing, membership, addresses, tables);
+LVS_PROTO_FIELDS(peers::Announcing, membership, addresses, tables, is_announcing);
 LVS_PROTO_FIELDS(peers::Report, id, name, version, config, config_age, servers_up, servers_total, routers, masters,
                  not_ready_reason, alert, config_time, conn_sync, unicast, roles, connections, announcing, spot_check);
 LVS_PROTO_FIELDS(peers::Branch, number, digits);
@@ -173,11 +173,6 @@ bool read_body(std::span<const std::uint8_t> bytes, Message& out) {
 }
 
 }  // namespace
-
-std::string_view to_string(Membership membership) {
-    constexpr std::array<std::string_view, 5> kWords{"", "starting", "joined", "leaving", "left"};
-    return kWords.at(static_cast<std::size_t>(membership));
-}
 
 void seal(std::span<std::uint8_t> bytes, std::string_view key) {
     if (!key.empty()) std::ranges::copy(tag_of(bytes, key), bytes.begin() + kTag);

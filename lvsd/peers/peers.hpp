@@ -95,15 +95,14 @@ struct SpotCheck {
     friend bool operator==(const SpotCheck&, const SpotCheck&) = default;
 };
 
-// A director's state in an active-active cluster behind routers. `none`: it announces no addresses at all.
-enum class Membership : std::uint8_t { none, starting, joined, leaving, left };
-[[nodiscard]] std::string_view to_string(Membership membership);  // empty for `none`
+using model::Membership;
 
 inline constexpr std::size_t kMaxAnnounced = 160;
 struct Announcing {
     Membership membership = Membership::none;
     std::string addresses;     // for display, at most kMaxAnnounced bytes; not sent if there are many virtual routers
     std::uint32_t tables = 0;  // a checksum of the Maglev tables of these addresses; 0: not known
+    bool is_announcing = false;
     friend bool operator==(const Announcing&, const Announcing&) = default;
 };
 

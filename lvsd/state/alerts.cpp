@@ -109,7 +109,7 @@ private:
         const auto members = cluster.members();
         for (const auto& peer : peers)
             check_peer(peer);
-        if (cluster.membership == "left")
+        if (cluster.membership == Membership::left)
             add(AlertKind::left, {}, "this director announces nothing", "an operator ran lvsctl leave",
                 "lvsctl return");
         if (!cluster.channel || !peers.empty()) return;
@@ -161,7 +161,7 @@ private:
                                    "within its restart_lease",
                                    peer.name),
                        "its lvsd is silent, but its adverts go on", "systemctl status lvsd  # on " + peer.name);
-        if (peer.state != PeerState::present && peer.routers == 0 && !peer.membership.empty())
+        if (peer.state != PeerState::present && peer.routers == 0 && peer.membership != Membership::none)
             return add(AlertKind::member, peer.since, fmt::format("director {} takes no traffic", peer.name),
                        peer.summary, "systemctl status lvsd  # on " + peer.name);
         if (peer.state == PeerState::gone)
@@ -381,10 +381,10 @@ std::vector<Alert> alerts_of(const Snapshot& snapshot, const Problems& problems)
     return Search(snapshot, problems).run();
 }
 
-std::string membership_text(std::string_view membership, std::string_view announces) {
-    if (membership == "left") return "has left";
-    if (membership == "starting") return "is starting";
-    return fmt::format("{}announces {}", membership == "leaving" ? "is leaving and " : "",
+std::string membership_text(Membership membership, std::string_view announces) {
+    if (membership == Membership::left) return "has left";
+    if (membership == Membership::starting) return "is starting";
+    return fmt::format("{}announces {}", membership == Membership::leaving ? "is leaving and " : "",
                        announces.empty() ? "addresses" : announces);
 }
 

@@ -246,6 +246,7 @@ void fields(V& visit, S& s) {
     visit("paths", s.paths);
     visit("membership", s.membership);
     visit("announces", s.announces);
+    visit("announcing", s.is_announcing);
     visit("same_tables", s.same_tables);
     visit("member", s.member);
 }
@@ -281,6 +282,7 @@ void fields(V& visit, S& s) {
     visit("membership", s.membership);
     visit("membership_reason", s.membership_reason);
     visit("announces", s.announces);
+    visit("announcing", s.is_announcing);
     visit("replicates", s.replicates);
     visit("history", s.history);
 }

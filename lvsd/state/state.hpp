@@ -268,6 +268,7 @@ struct Router {
 
 // ---- the other directors ----------------------------------------------------------------------------------
 
+using model::Membership;
 using model::PeerState;
 
 struct PeerPath {  // an address from which messages of a director arrive
@@ -307,10 +308,12 @@ struct Peer {  // another director; all but `member` is its report on the cluste
     Duration clock_ahead{};                    // how far its clock is ahead of ours, in whole seconds; negative: behind
     std::optional<std::uint64_t> connections;  // its active ones; absent: it does not synchronise them
     std::vector<PeerPath> paths;
-    std::string membership, announces;  // as in Cluster
-    bool same_tables = true;            // the known Maglev tables of its announced services equal ours
-    std::optional<Member> member{};     // absent: the replication link does not know it
-    std::uint64_t id = 0;               // the same on both links; not in the JSON
+    Membership membership = Membership::none;
+    std::string announces;  // as in Cluster
+    bool is_announcing = false;
+    bool same_tables = true;         // the known Maglev tables of its announced services equal ours
+    std::optional<Member> member{};  // absent: the replication link does not know it
+    std::uint64_t id = 0;            // the same on both links; not in the JSON
     friend bool operator==(const Peer&, const Peer&) = default;
 };
 
@@ -331,10 +334,10 @@ struct Cluster {
     bool authenticated = false;   // with a key
     std::vector<Peer> directors;  // the others
     NamedCounters ignored;        // messages on the channel that were not used, by reason
-    // Among active directors: "starting", "joined", "leaving" or "left". Empty without [announce].
-    std::string membership;
+    Membership membership = Membership::none;
     std::string membership_reason;                      // while leaving and after: "no traffic for 1s"
     std::string announces;                              // "192.0.2.10, 192.0.2.11 (low preference)", "nothing"
+    bool is_announcing = false;                         // at least one address
     bool replicates = false;                            // the replication link is on
     std::vector<Revision> history;                      // the oldest first
     [[nodiscard]] std::vector<Peer> peers() const;      // the directors with a report on the cluster link
@@ -671,7 +674,7 @@ struct Overview : Snapshot {                              // `services` has the 
 [[nodiscard]] Overview overview_of(const Snapshot& snapshot, const Selection& selection);
 
 // The text that follows the name of a director: "announces 192.0.2.10", "has left".
-[[nodiscard]] std::string membership_text(std::string_view membership, std::string_view announces);
+[[nodiscard]] std::string membership_text(Membership membership, std::string_view announces);
 
 // The name in JSON, on D-Bus and in labels. to_string(Family) of lvs_base gives the name for people.
 [[nodiscard]] inline std::string_view word(Family family) {

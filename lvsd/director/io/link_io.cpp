@@ -50,7 +50,7 @@ bool LinkIo::has_other_member() const {
     const auto takes_traffic = [](const peers::Member& member) {
         const auto& announcing = member.last_report.announcing;
         return member.state == peers::PeerState::present && announcing.membership == peers::Membership::joined &&
-               announcing.addresses != announce::kNothingAnnounced;
+               announcing.is_announcing;
     };
     return !channel_.is_running() || std::ranges::any_of(channel_.members(), takes_traffic);
 }

@@ -92,9 +92,10 @@ std::string summary_of(const Peer& peer, const peers::Report& own) {
     if (peer.state == PeerState::gone) return peer.name + " is gone";
     if (peer.state == PeerState::stopped) return fmt::format("lvsd on {} was stopped", peer.name);
     auto out = peer.name;
-    if (peer.routers != 0 || peer.membership.empty())
+    if (peer.routers != 0 || peer.membership == state::Membership::none)
         out += fmt::format(" {}, {},", role_words(peer), peer.ready ? "ready" : "NOT READY: " + peer.not_ready_reason);
-    if (!peer.membership.empty()) out += fmt::format(" {},", state::membership_text(peer.membership, peer.announces));
+    if (peer.membership != state::Membership::none)
+        out += fmt::format(" {},", state::membership_text(peer.membership, peer.announces));
     out += fmt::format(" {} configuration", peer.same_config ? "same" : "another");
     if (peer.same_config && (peer.servers_up != own.servers_up || peer.servers_total != own.servers_total))
         out += fmt::format(", sees {} of {} servers up (here {})", peer.servers_up, peer.servers_total, own.servers_up);
@@ -136,7 +137,8 @@ Peer peer_of(const peers::Member& member, const ClusterView& view) {
     out.servers_total = said.servers_total;
     // The hash is 0 while a director reports none, as during an apply.
     out.same_config = !member.differs || said.config == 0 || view.own.config == 0 || said.config == view.own.config;
-    out.membership = to_string(said.announcing.membership);
+    out.membership = said.announcing.membership;
+    out.is_announcing = said.announcing.is_announcing;
     out.announces = said.announcing.addresses;
     const auto tables = std::minmax(said.announcing.tables, view.own.announcing.tables);
     out.same_tables = tables.first == 0 || tables.first == tables.second;
@@ -218,6 +220,7 @@ OwnState own_state_of(const Desired& desired, const vrrp::Snapshot& vrrp, bool h
     const auto& exports = desired.exports.value;
     out.membership = exports.table == 0 ? peers::Membership::starting : exports.membership;
     out.announces = announce::summary_of(exports.levels);
+    out.is_announcing = announce::has_announced(exports.levels);
     return out;
 }
 
@@ -234,6 +237,7 @@ void fill_report(peers::Report& report, const OwnState& own) {
     report.not_ready_reason = not_ready_reason_of(own);
     report.announcing.membership = own.membership;
     report.announcing.addresses = own.announces;
+    report.announcing.is_announcing = own.is_announcing;
 }
 
 void fill_report(peers::Report& report, const state::Snapshot& snapshot) {

@@ -28,6 +28,7 @@ struct OwnState {
     std::optional<std::string> fault{};       // why it cannot balance traffic
     peers::Membership membership = peers::Membership::none;
     std::string announces{};
+    bool is_announcing = false;
 };
 // `vrrp` is empty until the routers run. `has_ipvs`: the kernel has the table; otherwise `ipvs_error` may say why not.
 [[nodiscard]] OwnState own_state_of(const Desired& desired, const vrrp::Snapshot& vrrp, bool has_ipvs,

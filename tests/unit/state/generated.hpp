@@ -12,7 +12,7 @@ namespace lvs::state {
 
 // The members of type std::string that are words for programs. Every other one is a name or a sentence.
 inline const std::map<std::string_view, std::vector<std::string>> kWordFields{
-    {"forward", {"nat", "fullnat", "dr", "proxy"}}, {"membership", {"", "joined", "left"}}, {"state", {"up", "down"}}};
+    {"forward", {"nat", "fullnat", "dr", "proxy"}}, {"state", {"up", "down"}}};
 
 class Generator {
 public:

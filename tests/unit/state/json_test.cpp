@@ -47,7 +47,7 @@ TEST(StateJson, ReadsAsDocumented) {
         R"("active_connections":0,"connection_rate":0,"in_byte_rate":0,"out_byte_rate":0},"alerts":[],)"
         R"("absent_overrides":[],"notes":[]},)"
         R"("cluster":{"name":"","channel":false,"authenticated":false,"directors":[],"ignored":{},)"
-        R"("membership":"","membership_reason":"","announces":"","replicates":false,"history":[]},)"
+        R"("membership":"","membership_reason":"","announces":"","announcing":false,"replicates":false,"history":[]},)"
         R"("routers":[{"name":"web","interface":"eth0","vrid":51,"instances":[{"family":"ipv4",)"
         R"("state":"initialize","fault":"none","reason":"","explanation":"","since_us":0,"priority":0,"effective_priority":0,)"
         R"("advert_interval_us":0,"master_interval_us":0,"master":null,"addresses":[],"transitions":0,)"
