@@ -2,7 +2,8 @@
 """`tests/lab bench health_change`: the processor time of lvsd and of a worker when one server fails or recovers.
 
 Each route has a host, and either two servers of its own or the one group. The time of an equal period at rest is subtracted.
-lvsd's part includes the new status that it publishes. LVSD_BENCH_ROUTES="2 500" chooses the sizes.
+`watched`: a D-Bus client has subscribed, so lvsd compares its whole status after each change.
+LVSD_BENCH_ROUTES="2 500" chooses the sizes.
 """
 
 import os
@@ -31,7 +32,7 @@ def config(routes: int, is_shared: bool) -> str:
     return HEAD + "routes = [\n" + "".join(f'{{ host = "h{n}.example.org", {target(n)} }},\n' for n in range(routes)) + "]\n"
 
 
-def measure(node, routes: int, is_shared: bool) -> dict:
+def measure(node, routes: int, is_shared: bool, is_watched: bool) -> dict:
     director = Director(node, config(routes, is_shared)).start()
     pids = [director.process.pid, *wait_for(lambda: director.children("lvsd-proxy"), 120, "the worker runs")]
 
@@ -42,6 +43,8 @@ def measure(node, routes: int, is_shared: bool) -> dict:
         return director.log().count("server-state: 127.0.0.1:82 ")
 
     wait_for(verdicts, 120, "the server is down")
+    if is_watched:
+        node.start("watch", ["lvsctl", "--socket", director.socket, "watch"])
     time.sleep(3 * PAUSE)
     first, before = spent(), verdicts()
     time.sleep(CHANGES * PAUSE)
@@ -53,13 +56,13 @@ def measure(node, routes: int, is_shared: bool) -> dict:
     lvsd, worker = (round((c - 2 * b + a) / CHANGES, 2) for a, b, c in zip(first, second, spent()))
     assert verdicts() - before == CHANGES, director.log()
     director.stop()
-    return {"routes": routes, "pools": 1 if is_shared else routes, "lvsd_ms": lvsd, "worker_ms": worker}
+    return {"routes": routes, "pools": 1 if is_shared else routes, "watched": is_watched, "lvsd_ms": lvsd, "worker_ms": worker}
 
 
 def run(ctx) -> list[dict]:
     rows = []
     for routes in SIZES:
-        for is_shared in (False, True):
+        for is_shared, is_watched in ((False, False), (True, False), (False, True)):
             with Cluster(topology.nat(directors=1, servers=1, clients=1)) as cluster:
-                rows.append(measure(cluster["d1"], routes, is_shared))
+                rows.append(measure(cluster["d1"], routes, is_shared, is_watched))
     return rows

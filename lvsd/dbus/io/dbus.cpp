@@ -36,6 +36,10 @@ void BusServer::update(std::shared_ptr<const state::Snapshot> snapshot) {
     impl_->listener.notify(changes);
 }
 
+bool BusServer::is_watched() const {
+    return impl_->published.subscribers != 0 || impl_->published.is_watched_on_bus;
+}
+
 void BusServer::show_events(const events::Stream& stream) {
     impl_->published.events = &stream;
 }

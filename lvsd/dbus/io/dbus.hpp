@@ -60,6 +60,10 @@ public:
     // Replaces the snapshot that clients see, and sends signals for the differences. O(n); never null.
     void update(std::shared_ptr<const state::Snapshot> snapshot);
 
+    // Whether a client has shown that it wants the signals of update(): it has subscribed, or has read properties on the bus.
+    // The bus does not say when such a client leaves.
+    [[nodiscard]] bool is_watched() const;
+
     // Sets the event stream for Manager.ReadEvents() and the signal Event. The stream must outlive this object.
     void show_events(const events::Stream& stream);
     // Sends the new events of the stream to the subscribers.

@@ -53,6 +53,7 @@ void Link::stop() {
 }
 
 bool Link::subscribe() {
+    if (role_ == Role::bus) published_.is_watched_on_bus = true;
     if (subscribed_) return true;
     if (published_.subscribers >= kSubscribersMax) return false;
     ++published_.subscribers;

@@ -32,7 +32,8 @@ using BusPtr = std::unique_ptr<sd_bus, Freer<sd_bus_close_unref>>;
 struct Published {
     std::unique_ptr<const Objects> objects;
     const events::Stream* events = nullptr;  // null: there are none
-    std::size_t subscribers = 0;
+    std::size_t subscribers = 0;             // on the private socket
+    bool is_watched_on_bus = false;
     CommandHandler on_command;
     std::function<void(bool)> before_answer;  // runs before a call is answered, to update `objects`
     Polkit polkit;

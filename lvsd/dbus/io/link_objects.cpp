@@ -125,11 +125,14 @@ std::size_t size_of_all(const Objects& objects) {
 // Sees every message before the objects do. It updates the counters before a call is answered, and refuses calls whose
 // answers would be too large for the bus.
 int before_objects(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
-    const auto& link = *static_cast<Link*>(userdata);
+    auto& link = *static_cast<Link*>(userdata);
     const bool is_call = sd_bus_message_is_method_call(m, nullptr, nullptr) > 0;
     if (is_call && link.published().before_answer)
         link.published().before_answer(sd_bus_message_is_method_call(m, nullptr, "Overview") > 0);
     if (!is_call || link.role() != Link::Role::bus) return 0;
+    for (const auto* interface : {"org.freedesktop.DBus.Properties", "org.freedesktop.DBus.ObjectManager"})
+        if (sd_bus_message_is_method_call(m, interface, nullptr) > 0)
+            (void)link.subscribe();  // the caller may cache them
     if (link.unsent() > Link::kQueueMax)
         return sd_bus_reply_method_errorf(m, kLimitsExceeded, "Too many answers are waiting to be read");
     if (sd_bus_message_is_method_call(m, "org.freedesktop.DBus.ObjectManager", "GetManagedObjects") > 0 &&

@@ -44,6 +44,14 @@ std::uint64_t machine_identity() {
                    read_file("/sys/class/dmi/id/product_uuid").value_or(""));
 }
 
+bool has_many_routes(const model::Config& config) {
+    constexpr std::size_t kFewRoutes = 100;  // lvsd/dbus/api.md names this number
+    std::size_t routes = 0;
+    for (const auto& service : config.services)
+        routes += service.routes.size();
+    return routes > kFewRoutes;
+}
+
 }  // namespace
 
 MainLoop::MainLoop(asio::io_context& io, const Options& options)
@@ -51,7 +59,7 @@ MainLoop::MainLoop(asio::io_context& io, const Options& options)
       options_(options),
       timer_(io),
       signals_(io),
-      publisher_(io, [this] { return publish(); }),
+      publisher_(io, [this](StatusPublisher::Cause cause) { return publish(cause); }),
       files_(io, places(), callbacks()),
       proxy_(io, options, host_.late, callbacks()),
       handoff_(io, options, proxy_.manager(), callbacks(), [this] { addresses_.repair_exports(); }),
@@ -244,7 +252,7 @@ void MainLoop::refresh(bool is_screen) {
     if (!desired().is_running()) return;
     if (!publisher_.is_fresh()) {
         ipvs_->kernel().reconciler().want_counters();
-        publisher_.show();
+        publisher_.show(StatusPublisher::Cause::request);
     }
     if (is_screen) ipvs_->kernel().count_for_screen();
 }
@@ -261,10 +269,11 @@ state::Problems MainLoop::driver_problems() const {
     return out;
 }
 
-StatusPublisher::Snapshot MainLoop::publish() {
+state::Snapshot MainLoop::read_status(Extent extent) {
     readings_.problems = driver_problems();
     readings_.wall_offset_ns = steady_offset(readings_.wall_offset_ns, wall_offset_ns());
     auto readings = readings_;
+    readings.extent = extent;
     readings.taken = wall_now();
     ipvs_->add_readings(readings);
     files_.add_readings(readings);
@@ -276,13 +285,22 @@ StatusPublisher::Snapshot MainLoop::publish() {
     readings.check_info = [this](model::CheckId id) { return checks_->workers().find(id); };
     readings.proxy_totals = proxy_.totals();
     readings.has_former_proxy = proxy_.has_uncounted_former();
-    stats_.certificates = desired().tls->expiries();
-    auto snapshot = std::make_shared<state::Snapshot>(director_->status(std::move(readings)));
-    if (!unicast.empty()) snapshot->daemon.notes.push_back(std::move(unicast));
-    recent_rates_.fill(snapshot->daemon.ipvs.counted, snapshot->services);
+    auto out = director_->status(std::move(readings));
+    if (!unicast.empty()) out.daemon.notes.push_back(std::move(unicast));
+    return out;
+}
+
+// The bus does not say who listens to signals. So they are always made, unless that is expensive.
+StatusPublisher::Snapshot MainLoop::publish(StatusPublisher::Cause cause) {
+    const bool is_wanted = cause == StatusPublisher::Cause::request || operators_.is_watched();
+    const auto extent = is_wanted || !has_many_routes(*desired().config) ? Extent::full : Extent::summary;
+    auto snapshot = std::make_shared<state::Snapshot>(read_status(extent));
     if (desired().is_serving()) operators_.set_status_line(status_line(*snapshot));
-    operators_.show(snapshot);
     links_.channel().show(*snapshot, readings_.wall_offset_ns);
+    if (extent == Extent::summary) return nullptr;
+    stats_.certificates = desired().tls->expiries();
+    recent_rates_.fill(snapshot->daemon.ipvs.counted, snapshot->services);
+    operators_.show(snapshot);
     return snapshot;
 }
 

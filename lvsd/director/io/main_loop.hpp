@@ -47,7 +47,8 @@ private:
     [[nodiscard]] OwnState read_own_state();
     void refresh(bool is_screen);  // a caller asks: publish the status now
     [[nodiscard]] state::Problems driver_problems() const;
-    [[nodiscard]] StatusPublisher::Snapshot publish();
+    [[nodiscard]] StatusPublisher::Snapshot publish(StatusPublisher::Cause cause);
+    [[nodiscard]] state::Snapshot read_status(Extent extent);
 
     [[nodiscard]] Places places() const { return {options_.config_path, options_.state_dir}; }
     [[nodiscard]] const Desired& desired() const { return director_->desired(); }

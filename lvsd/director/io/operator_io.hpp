@@ -48,6 +48,7 @@ public:
 
     void emit(events::Event event, Time when);  // every event passes through here
     void show(StatusPublisher::Snapshot snapshot) { bus_->update(std::move(snapshot)); }
+    [[nodiscard]] bool is_watched() const { return bus_->is_watched(); }
     void set_status_line(std::string line);
     [[nodiscard]] bool has_callers() const { return !callers_.empty(); }
     [[nodiscard]] bool is_notifier_idle() const { return notifier_.is_idle(); }

@@ -29,15 +29,17 @@ void StatusPublisher::on_change(bool waits_for_kernel, bool is_applying) {
     if (!after) return;
     timer_.expires_after(*after);
     timer_.async_wait([this](error_code error) {
-        if (!error) show();
+        if (!error) show(Cause::change);
     });
 }
 
-void StatusPublisher::show() {
+void StatusPublisher::show(Cause cause) {
     timer_.cancel();
     const auto begun = monotonic_now();
     times_.on_shown(begun, took_);
-    shown_ = show_();
+    auto snapshot = show_(cause);
+    if (!snapshot) return times_.expire();
+    shown_ = std::move(snapshot);
     took_ = monotonic_now() - begun;
 }
 

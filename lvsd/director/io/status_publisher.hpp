@@ -41,11 +41,13 @@ private:
 class StatusPublisher {
 public:
     using Snapshot = std::shared_ptr<const state::Snapshot>;
-    using Show = std::function<Snapshot()>;  // builds a snapshot and publishes it
+    enum class Cause : std::uint8_t { change, request };
+    // Builds a snapshot and publishes it. After a change it may return null: nobody needs one yet.
+    using Show = std::function<Snapshot(Cause)>;
     StatusPublisher(asio::io_context& loop, Show show);
 
     void on_change(bool waits_for_kernel, bool is_applying);
-    void show();
+    void show(Cause cause);
     void expire() { times_.expire(); }
     [[nodiscard]] bool is_fresh() const;
     [[nodiscard]] const Snapshot& shown() const { return shown_; }  // null: nothing yet

@@ -134,12 +134,14 @@ struct Outliers::Step {
                                  {{"service", status.config->name}, {"server", to_string(server)}, {"pool", pool}}));
     }
 
-    void update_pool(const model::Pool& pool, const std::set<Endpoint>& serving) {
-        const auto& name = pool.name;
+    void update_pool(std::size_t pool) {
+        const auto& name = status.config->pools[pool].name;
         const auto key = proxy::pool_key(name);
         std::vector<std::tuple<Endpoint, Part*, Sample>> judged;
         Neighbourhood all;
-        for (const auto& server : pool.servers) {
+        for (const auto position : status.pool_servers[pool]) {
+            const auto& server = status.servers[position].address;
+            const bool serves = status.servers[position].effective_weight != 0;
             auto* part = sample(proxy::stats_key(key, proxy::stats_key(server)));
             if (part == nullptr) continue;
             if (part->ejected_until && (now >= *part->ejected_until || !status.config->passive_check)) {
@@ -147,13 +149,13 @@ struct Outliers::Step {
                 part->recent.clear();
                 part->judged = now;
             }
-            if (!serving.contains(server)) {  // its checks or the operator have taken over
+            if (!serves) {  // its checks or the operator have taken over
                 part->ejected_until.reset();
                 part->recent.clear();
                 part->judged = {};
             }
             if (part->ejected_until) continue;
-            if (now - part->judged >= kLongWindow || !serving.contains(server)) set_fault(*part, server, name, "");
+            if (now - part->judged >= kLongWindow || !serves) set_fault(*part, server, name, "");
             const Sample own(*part);
             if (own.requests < kFewest) continue;
             judged.emplace_back(server, part, own);
@@ -176,16 +178,13 @@ void Outliers::update(Time now, const engine::Engine& engine, const ProxyTotals&
     for (const auto* status : engine.service_list()) {
         const auto& config = *status->config;
         if (!config.runs_on(model::Planes::http) || status->is_leaving) continue;
-        std::set<Endpoint> serving;
-        for (const auto& server : status->servers)
-            if (server.effective_weight != 0) serving.insert(server.address);
         Step step{now, *status, total_of, services_[config.name], std::move(former[config.name]), out};
         std::set<std::uint32_t> used;
         for (const auto& route : config.routes)
             if (step.sample(proxy::stats_key(name_of(route))) != nullptr && takes_servers(route))
                 used.insert(std::get<model::ToPool>(route.action).pool);
         for (const auto pool : used)
-            step.update_pool(config.pools[pool], serving);
+            step.update_pool(pool);
     }
     std::vector<Outlier> found;
     for (const auto& [service, parts] : services_)

@@ -328,6 +328,7 @@ public:
         for (const auto* entry : entries)
             add(counters, entry->second.counters);
         out.traffic = traffic(counters);
+        if (readings_.extent == Extent::summary && entries.empty()) return out;
         out.servers.reserve(status.servers.size());
         for (const auto& server : status.servers)
             add_server(out, server, entries);
@@ -447,7 +448,7 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
         auto& service = out.services.emplace_back(build(*status));
         const auto& config = *status->config;
         service.access = state::access_of(config.proxy.rules);
-        if (readings.proxy_totals && config.runs_on(model::Planes::proxy))
+        if (readings.extent == Extent::full && readings.proxy_totals && config.runs_on(model::Planes::proxy))
             show_routes(*status, readings.proxy_totals, service,
                         readings.outliers != nullptr ? *readings.outliers : no_outliers);
         if (readings.unassigned_address != nullptr)
@@ -468,6 +469,7 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
     out.daemon.absent_overrides = absent_overrides(engine);
     out.certificates = readings.certificates;
     state::sum_up(out, with_failures_of(vrrp, readings.problems));
+    if (readings.extent == Extent::summary) std::erase_if(out.daemon.alerts, std::not_fn(state::is_local));
     return out;
 }
 

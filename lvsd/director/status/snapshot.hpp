@@ -19,6 +19,10 @@
 
 namespace lvs::director {
 
+// A summary costs the same with 2 and with 5,000 routes. It has the facts for the other directors and for `systemctl status`.
+// It lacks the routes, their servers and traffic outside the kernel, and the alerts that other directors find themselves.
+enum class Extent : std::uint8_t { full, summary };
+
 // The facts that only the drivers know. A part that is null or absent does not run.
 struct Readings {
     state::WallTime taken{};
@@ -43,6 +47,7 @@ struct Readings {
     const Outliers* outliers = nullptr;
     bool has_former_proxy = false;
     bool lacks_ipvs = false;  // the cause of daemon.ipvs.last_error
+    Extent extent = Extent::full;
 };
 
 // Returns the previous clock offset, unless the wall clock was set. A newly measured offset differs slightly each time,

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The D-Bus interface with a real dbus-daemon and with lvsctl: what is documented can be read with everybody's tools.
 
-Needs no network and no root but for the test of the bus policy. The bus is a private one with lvsd's own policy file.
+The bus is a private one with lvsd's own policy file.
 """
 
 import json
@@ -11,12 +11,15 @@ import pwd
 import re
 import select
 import shutil
+import socket
 import subprocess
 import xml.etree.ElementTree as ElementTree
 
 import pytest
 
 from _bus import BASE, DEADLINE, NAME, ROOT, SERVER, bus, directory, program, start_demo  # noqa: F401
+from labkit import topology
+from labkit.director import Director
 from labkit.waiting import wait_for
 
 
@@ -182,6 +185,27 @@ def test_python_dbus_walks_the_object_manager(start_demo):
     done = demo.run("/usr/bin/python3", "-c", script)
     assert done.returncode == 0, done.stderr
     assert done.stdout == f"{1 + 2 + 2 * (1 + 3 + 3)}\n"
+
+
+@pytest.mark.parametrize("routes, call", [(2, ""), (101, "call Subscribe"), (101, "get-property Version")])
+def test_a_verdict_is_signalled_however_many_routes_there_are(make_cluster, bus, monkeypatch, routes, call):  # noqa: F811
+    monkeypatch.setenv("DBUS_SYSTEM_BUS_ADDRESS", bus.address)
+    node = make_cluster(topology.dr(directors=1, servers=0, clients=1))["d1"]
+    watcher = node.start("monitor", ["busctl", "--system", "--json=short", "monitor"])
+    director = Director(node, """[virtual_service.s]
+address = "127.0.0.1:80"
+check = { kind = "tcp", interval = "200ms", rise = 1, fall = 1 }
+routes = [""" + "".join(f'{{ host = "h{n}", servers = ["127.0.0.1:81"] }},' for n in range(routes)) + "]").start()
+    director.wait_servers("s", {"127.0.0.1:81": "down"})
+    wait_for(lambda: NAME in node.run(["busctl", "--system", "list"]).stdout and "ListNames" in watcher.output(), DEADLINE,
+             "both are on the bus")
+    if call:
+        verb, member = call.split()
+        node.run(["busctl", "--system", verb, NAME, BASE, f"{NAME}.Manager", member])
+    with node.in_namespace(lambda: socket.create_server(("127.0.0.1", 81))):
+        wait_for(lambda: re.search(r'PropertiesChanged.*RealServer.*"State":{"type":"s","data":"up"}', watcher.output()),
+                 DEADLINE, "the signal comes, although nobody asks for the status")
+    director.stop()
 
 
 def test_signals_tell_what_changed_and_nothing_else(start_demo):
