@@ -399,14 +399,16 @@ private:
                 notice_.will("{} is no longer served as before", route_name(route));
             else if (route_servers(next, *same->second) != servers && std::ranges::any_of(servers, has_moved))
                 notice_.will("requests for {} reach other servers", route_name(route));
-            else if (former.persistence && has_other_clients(pool_of(former, route), pool_of(next, *same->second)))
+            else if (forgets_clients(former, pool_of(former, route), pool_of(next, *same->second)))
                 notice_.will("the persistent clients of {} get their servers anew", route_name(route));
         }
     }
 
-    // The `persistence` of a service knows a pool by its name, which another route of its group can change.
-    static bool has_other_clients(const model::Pool* former, const model::Pool* next) {
-        return former != nullptr && next != nullptr && !former->group.persistence && former->name != next->name;
+    static bool forgets_clients(const model::VirtualService& service, const model::Pool* former,
+                                const model::Pool* next) {
+        if (former == nullptr || next == nullptr) return false;
+        return (service.persistence || former->group.persistence) &&
+               persistence_name(*former) != persistence_name(*next);
     }
 
     // An override belongs to one service. It does not follow an address that another service gains.

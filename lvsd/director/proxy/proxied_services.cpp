@@ -85,7 +85,8 @@ proxy::PoolConfig pool_config(const model::VirtualService& config, const model::
     auto& how = out.scheduling;
     how.method = method_of(pool.scheduler);
     how.persistence = group.persistence.value_or(config.persistence.value_or(Duration{}));
-    how.persistence_zone = group.persistence ? hash_of(group.name) : out.part ^ proxy::stats_key(first);
+    how.persistence_zone =
+        group.persistence ? hash_of(group.name) : proxy::pool_key(persistence_name(pool)) ^ proxy::stats_key(first);
     how.persistence_network = {first.address, std::min(config.persistence_prefix, first.address.max_prefix_length())};
     how.shares_turns = how.persistence != Duration{} || how.method == lc || how.method == wlc;
     return out;

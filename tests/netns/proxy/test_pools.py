@@ -182,11 +182,16 @@ def test_idle_clients_of_one_service_lock_nobody_out_and_raise_an_alert(site, mo
     assert {client.result().status for client in idle} == {200}
 
 
-def test_the_plan_says_when_a_new_route_costs_the_persistent_clients_of_another(site):
-    text = f"[server_group.g]\nservers = [{ONE}, {TWO}]\n{WEB}persistence = '1h'\nroutes = [%s{{ name = 'all', group = 'g' }}]"
-    site.start(text % "")
-    for route, moves in (("{ path = '/a', group = 'g' },", False), ("{ path = '/a', group = 'g', scheduler = 'lc' },", True)):
-        file = site.node.directory / "next.toml"
-        file.write_text(f'global.workers = 1\nmetrics.listen = "127.0.0.1:9650"\n{text % route}')
-        plan = site.node.run(["lvsctl", "--socket", site.director.socket, "plan", file], check=False).stdout
-        assert ("persistent clients of all" in plan) == moves, plan
+def test_persistent_clients_outlive_a_new_route_of_their_group(site):
+    site.start(f"[server_group.app]\nservers = [{ONE}, {TWO}]\n{WEB}scheduler = 'rr'\npersistence = '1h'\n"
+               "routes = [{ name = 'all', group = 'app' }]")
+    clients = [f"127.0.1.{n}" for n in range(1, 9)]
+    before = {client: site.ask(source=client).result().body for client in clients}
+    text = site.director.config.read_text()
+    site.director.reload(text.replace("routes = [", "routes = [{ path = '/a', group = 'app', scheduler = 'lc' }, { path = '/b', respond = 204 },"))
+    wait_for(lambda: site.ask("/b").result().status == 204, PATIENCE, "the worker has the new routes")
+    assert {client: site.ask(source=client).result().body for client in sorted(clients, key=before.get)} == before
+
+    site.director.config.write_text(text.replace("app", "renamed"))
+    plan = site.node.run(["lvsctl", "--socket", site.director.socket, "plan"], check=False).stdout
+    assert "persistent clients of all" in plan, plan
