@@ -81,4 +81,9 @@ const std::vector<PoolServer>& route_servers(const VirtualService& service, cons
     return pool != nullptr ? pool->servers : kNone;
 }
 
+// A route can have the name of a group.
+std::string persistence_name(const Pool& pool) {
+    return pool.group.name.empty() ? pool.name : "[server_group." + pool.group.name + "]";
+}
+
 }  // namespace lvs::model

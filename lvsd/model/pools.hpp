@@ -28,8 +28,6 @@ void merge_pools(VirtualService& service);
 [[nodiscard]] const std::vector<PoolServer>& route_servers(const VirtualService& service, const HttpRoute& route);
 
 // The pools of a service that have the same one share its persistent clients. No other route can change it.
-[[nodiscard]] inline const std::string& persistence_name(const Pool& pool) {
-    return pool.group.name.empty() ? pool.name : pool.group.name;
-}
+[[nodiscard]] std::string persistence_name(const Pool& pool);
 
 }  // namespace lvs::model

@@ -195,3 +195,9 @@ def test_persistent_clients_outlive_a_new_route_of_their_group(site):
     site.director.config.write_text(text.replace("app", "renamed"))
     plan = site.node.run(["lvsctl", "--socket", site.director.socket, "plan"], check=False).stdout
     assert "persistent clients of all" in plan, plan
+
+
+def test_a_route_with_the_name_of_a_group_has_its_own_persistent_clients(site):
+    site.start(f"[server_group.app]\nservers = [{ONE}, {TWO}]\n{WEB}scheduler = 'rr'\npersistence = '1h'\n"
+               "routes = [{ name = 'app', path = '/a', servers = ['127.0.0.3:8000'] }, { group = 'app' }]")
+    assert sorted(servers_of(site.ask(path) for path in ["/", "/a"] * 4).values()) == [4, 4]
