@@ -380,7 +380,7 @@ void Balancer::on_event(ServerConnection& server, http::Event&& event) {
 void Balancer::update(Exchange& exchange) {
     auto& stream = exchange.stream;
     if (exchange.server != nullptr && stream.server().codec == nullptr) detach(exchange);
-    if (stream.needs_server() && !exchange.queued && !serve(exchange, now_)) enqueue(exchange);
+    if (stream.needs_server() && !exchange.queued && !serve(exchange, now_)) enqueue(exchange, now_);
     if (exchange.server != nullptr) wake(*exchange.server);
     wake(exchange.client);
     if (stream.is_over()) return finish(exchange);

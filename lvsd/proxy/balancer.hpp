@@ -122,7 +122,8 @@ private:
     void on_progress(Connection& connection);
 
     // balancer_overload.cpp
-    void enqueue(Exchange& exchange);
+    void enqueue(Exchange& exchange, Time since);
+    void requeue(Pool& removed);
     static void dequeue(Exchange& exchange);
     static Counts& queue_counts(const Exchange& exchange);
     void reject(Exchange& exchange, std::string_view reason);

@@ -60,7 +60,7 @@ Counts& Balancer::queue_counts(const Exchange& exchange) {
 }
 
 // All requests for a new HTTP/2 server wait for its settings, however many they are.
-void Balancer::enqueue(Exchange& exchange) {
+void Balancer::enqueue(Exchange& exchange, Time since) {
     const auto& pool = exchange.stream.route().pool;
     const bool awaits_settings = exchange.delay == Exchange::Delay::none && !needs_file(exchange);
     if (pool->queue.size() >= Pool::kMaxQueue && !awaits_settings) return reject(exchange, "the queue is full");
@@ -68,7 +68,10 @@ void Balancer::enqueue(Exchange& exchange) {
         pool->last_turn = now_;
         if (std::ranges::find(waiting_, pool) == waiting_.end()) waiting_.push_back(pool);
     }
-    exchange.queued = Waiting{now_, pool.get(), pool->queue.insert(pool->queue.end(), &exchange)};
+    auto place = pool->queue.end();
+    while (place != pool->queue.begin() && (*std::prev(place))->queued->since > since)
+        --place;
+    exchange.queued = Waiting{since, pool.get(), pool->queue.insert(place, &exchange)};
     ++queue_counts(exchange).flow.opened;
 }
 
@@ -76,6 +79,17 @@ void Balancer::dequeue(Exchange& exchange) {
     ++queue_counts(exchange).flow.closed;
     exchange.queued->pool->queue.erase(exchange.queued->place);
     exchange.queued.reset();
+}
+
+// serve() finds the successor of the pool for each request. The request waits there, and retains its age.
+void Balancer::requeue(Pool& removed) {
+    while (!removed.queue.empty()) {
+        auto& exchange = *removed.queue.front();
+        const auto since = exchange.queued->since;
+        dequeue(exchange);
+        if (!serve(exchange, since)) enqueue(exchange, since);
+        update(exchange);
+    }
 }
 
 void Balancer::reject(Exchange& exchange, std::string_view reason) {
@@ -122,6 +136,8 @@ void Balancer::on_abandoned(Exchange& exchange) {
 // A full pool costs only one attempt, unless its requests need certain servers.
 void Balancer::serve_queue() {
     if (waiting_.empty()) return;
+    for (std::size_t i = 0; i < waiting_.size(); ++i)  // the list can grow
+        if (waiting_[i]->state() == Pool::State::removed) requeue(*waiting_[i]);
     std::priority_queue<Candidate> candidates;
     for (const auto& pool : waiting_) {
         expire(*pool);

@@ -155,6 +155,21 @@ def test_waiting_requests_follow_a_renamed_pool_and_a_half_close_gets_a_status(s
     assert servers_of(clients) == {"1": 1, "2": 4}
 
 
+def test_waiting_requests_move_to_the_queues_of_a_split_pool(site):
+    site.start(f"[server_group.app]\nservers = [{ONE}]\n{WEB}upper_threshold = 1\n"
+               "routes = [{ path = '/hold', group = 'app' }, { group = 'app' }]")
+    slow = [site.ask("/hold") for _ in range(3)]
+    site.wait_queues(waiting=2)
+    quick = site.ask()
+    site.wait_queues(waiting=3)
+    text = site.director.config.read_text()
+    site.director.accept(text.replace("group = 'app'", f"servers = [{ONE}]", 1).replace("group = 'app'", f"servers = [{TWO}]"))
+    assert servers_of([quick]) == {"2": 1}
+    site.wait_queues(waiting=2)
+    site.release.set()
+    assert servers_of(slow) == {"1": 3}
+
+
 def test_a_small_weight_gets_its_share_while_another_pool_flaps(site):
     site.start(f"{WEB}routes = [{{ servers = [{{ address = {ONE}, weight = 98 }}, {{ address = {TWO}, weight = 2 }}] }},"
                f"{{ path = '/other', servers = ['127.0.0.3:8000'], {CHECK} }}]")
