@@ -138,6 +138,9 @@ void MainLoop::make_loop() {
 void MainLoop::watch_signals() {
     signals_.async_wait([this](error_code error, int signal) {
         if (error) return;
+        // Callers get the last full snapshot while lvsd stops. With many routes it can be of any age.
+        if (signal != SIGHUP && desired().is_running() && has_many_routes(*desired().config))
+            publisher_.show(StatusPublisher::Cause::request);
         handle(signal == SIGHUP ? Signal::reload : signal == SIGUSR2 ? Signal::restart : Signal::stop);
         watch_signals();
     });

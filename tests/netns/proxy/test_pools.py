@@ -2,6 +2,7 @@
 """Pools that routes and services share, and pools under overload. Everything runs on the loopback of one node."""
 
 import resource
+import signal
 import socket
 import threading
 from collections import Counter
@@ -216,3 +217,11 @@ def test_a_route_with_the_name_of_a_group_has_its_own_persistent_clients(site):
     site.start(f"[server_group.app]\nservers = [{ONE}, {TWO}]\n{WEB}scheduler = 'rr'\npersistence = '1h'\n"
                "routes = [{ name = 'app', path = '/a', servers = ['127.0.0.3:8000'] }, { group = 'app' }]")
     assert sorted(servers_of(site.ask(path) for path in ["/", "/a"] * 4).values()) == [4, 4]
+
+
+def test_many_routes_are_shown_while_lvsd_waits_for_a_notify_program_to_stop(site):
+    routes = "".join(f"{{ host = 'h{n}', respond = 200 }}," for n in range(100))
+    site.start(f"{WEB}notify = ['/bin/sh', '-c', 'sleep 60']\nroutes = [{routes} {{ servers = [{ONE}] }}]")
+    site.director.process.send(signal.SIGTERM)
+    wait_for(lambda: "stop: stopping" in site.director.log(), PATIENCE, "lvsd stops")
+    assert [len(service["routes"]) for service in site.director.status()["services"]] == [101]
