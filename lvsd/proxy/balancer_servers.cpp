@@ -106,14 +106,14 @@ bool Balancer::serve(Exchange& exchange, Time rank) {
     auto& scheduler = pool.scheduler();
     const Endpoint from{stream.request().sender().address(), client.origin.source.port};
     auto avoided = stream.attempts().failed();
-    std::vector<Slots> full;
+    std::vector<const Member*> full;
     while (stream.attempts().failed().size() < (pool.config().scheduling.retries ? kMaxTries : 1)) {
         const auto* pinned = pinned_server(exchange, avoided);
         const auto* chosen = pinned;
         if (chosen == nullptr) chosen = scheduler.choose(*memory_, from, avoided, stream.destination().hash);
         if (chosen == nullptr) break;
         if (!take_place(exchange, *chosen, rank)) {
-            full.push_back(chosen->slots);
+            full.push_back(chosen);
             if (pinned != nullptr) break;
             avoided.push_back(chosen->address);
         } else if (!scheduler.pin(*memory_, now_, from.address, *chosen, avoided) && pinned == nullptr) {
@@ -127,8 +127,8 @@ bool Balancer::serve(Exchange& exchange, Time rank) {
             return false;
         }
     }
-    for (const auto slots : full)
-        limits_.wait(slots, rank);
+    for (const auto* member : full)
+        limits_.wait(*member, rank);
     if (!full.empty()) exchange.delay = std::max(exchange.delay, Exchange::Delay::limited);
     if (full.empty()) stream.on_no_server("no server is up");
     return full.empty();

@@ -5,7 +5,8 @@
 //
 // A worker counts its request first and then adds up all rows. If two workers do that at once, both may back off, but
 // the limit is never exceeded. Free capacity goes to the waiting request with the lowest rank, in any worker.
-// The rank is its arrival time, unless its pool is overloaded.
+// The rank is its arrival time, unless its pool is overloaded. Services can have different limits for one server,
+// and a waiting request has no claim to a place above its own limit.
 #pragma once
 
 #include <vector>
@@ -35,12 +36,12 @@ public:
     }
 
     // Call wait() for the waiting requests in the order of their ranks.
-    void wait(Slots slots, Time rank) {
-        for (const auto slot : {slots.own, slots.group}) {
-            if (slot == SharedMemory::kNoSlot || own_[slot].waiting.load() != Time{}) continue;
-            own_[slot].waiting = rank;
-            marked_.push_back(slot);
-        }
+    void wait(const Member& server, Time rank) {
+        const auto is_full = [&](std::uint16_t slot) { return memory_->count(slot) >= server.limit; };
+        mark(server.slots.own, server.limit, rank);
+        if (server.slots.group == SharedMemory::kNoSlot) return;
+        // Routes without the group can fill the slot of the service. A free place of the group is then of no use.
+        if (is_full(server.slots.group) || !is_full(server.slots.own)) mark(server.slots.group, server.limit, rank);
     }
     void forget_waiting() {
         for (const auto slot : marked_)
@@ -49,16 +50,26 @@ public:
     }
 
 private:
+    // A busy server falls below the highest limit first.
+    void mark(std::uint16_t slot, std::uint32_t limit, Time rank) {
+        auto& cell = own_[slot];
+        if (slot == SharedMemory::kNoSlot || (cell.waiting.load() != Time{} && cell.limit >= limit)) return;
+        cell.limit = limit;
+        cell.waiting = rank;
+        marked_.push_back(slot);
+    }
     [[nodiscard]] bool take(std::uint16_t slot, std::uint32_t limit, Time rank) {
         if (slot == SharedMemory::kNoSlot) return true;
         ++own_[slot].requests;
         if (limit == 0) return true;
-        bool is_next = true;
+        const auto place = memory_->count(slot);
+        bool is_next = place <= limit;
         for (std::size_t row = 0; row < memory_->row_count(); ++row) {
-            const Time waiting = memory_->cells[row][slot].waiting;
-            is_next = is_next && (waiting == Time{} || waiting >= rank);
+            const auto& cell = memory_->cells[row][slot];
+            const Time waiting = cell.waiting;
+            is_next = is_next && (waiting == Time{} || waiting >= rank || place > cell.limit);
         }
-        if (is_next && memory_->count(slot) <= limit) return true;
+        if (is_next) return true;
         --own_[slot].requests;
         return false;
     }

@@ -41,7 +41,8 @@ struct SharedMemory {
     };
     struct Cell {
         std::atomic<std::int32_t> requests;  // or connections
-        std::atomic<Time> waiting;           // the lowest rank of a waiting request; zero: none waits
+        std::atomic<std::uint32_t> limit;    // the highest one of the waiting requests
+        std::atomic<Time> waiting;           // the lowest rank of those with that limit; zero: none waits
     };
     using Bucket = std::array<std::atomic<std::uint64_t>, 8>;
     struct RateEntry {

@@ -46,13 +46,34 @@ TEST(Limits, GiveAFreePlaceToTheOldestRequestOfAnyWorker) {
     const Member server{.address = {}, .limit = 1, .slots = {7}};
     EXPECT_TRUE(one.take(server, Time(1s)));
     EXPECT_FALSE(two.take(server, Time(2s)));
-    two.wait({7}, Time(2s));
+    two.wait(server, Time(2s));
     one.give_back({7});
     EXPECT_FALSE(one.take(server, Time(3s)));
     EXPECT_TRUE(two.take(server, Time(2s)));
     two.forget_waiting();
     two.give_back({7});
     EXPECT_TRUE(one.take(server, Time(3s)));
+}
+
+TEST(Limits, HoldAPlaceOnlyForARequestThatCouldTakeIt) {
+    const auto memory = map_memory();
+    memory->used_rows = 2;
+    Limits one(*memory, 0), two(*memory, 1);
+    const Member low{.address = {}, .limit = 1, .slots = {1, 7}}, high{.address = {}, .limit = 2, .slots = {2, 7}};
+    ASSERT_TRUE(one.take(low, Time(1s)));
+    one.wait(low, Time(2s));
+    ASSERT_TRUE(two.take(high, Time(3s)));
+    one.wait({.address = {}, .limit = 2, .slots = {3, 7}}, Time(4s));
+    two.give_back(high.slots);
+    EXPECT_FALSE(two.take(high, Time(5s))) << "a third service waits for the second place";
+    one.forget_waiting();
+    one.wait(low, Time(2s));
+    one.give_back(low.slots);
+    EXPECT_FALSE(two.take(high, Time(5s))) << "the low limit allows the first place";
+    one.forget_waiting();
+    ASSERT_TRUE(one.take({.address = {}, .limit = 1, .slots = {1}}, Time(1s)));
+    one.wait(low, Time(2s));
+    EXPECT_TRUE(two.take(high, Time(5s))) << "it waits only for its own service";
 }
 
 }  // namespace
