@@ -14,6 +14,7 @@
 // It is dropped if its client closes meanwhile. The oldest request is served first, and in an overload the newest (overload.hpp).
 // A service gets a new descriptor only while it has less than a multiple of
 // the free ones (Choudhury and Hahne, "Dynamic queue length thresholds"), so some are always left for the others.
+// Several full services would leave almost none, so each service also has a reserved minimum.
 //
 // Flow control. A side is read only while the other side has room. Streams that wait for room get it in turn.
 //
@@ -43,7 +44,8 @@ public:
     // `max_clients`: clients, and further streams of HTTP/2, need descriptors for servers. `row`: see SharedMemory.
     // `random` makes the ids of its requests differ from those of other workers.
     Balancer(SharedMemory& memory, std::size_t row, std::size_t max_clients, std::uint64_t random = 0);
-    void set_time(Time now) { now_ = now; }  // for the following calls
+    void set_time(Time now) { now_ = now; }     // for the following calls
+    void set_service_count(std::size_t count);  // reserves descriptors for each one
 
     // ---- connections; each one exists until remove()
     [[nodiscard]] bool has_room_for_client(const ServiceState& service) const;
@@ -130,6 +132,7 @@ private:
     void expire(Pool& pool);
     void count_loss(Exchange& exchange);
     void on_abandoned(Exchange& exchange);
+    [[nodiscard]] std::size_t max_connections() const { return max_clients_ + max_clients_ / 2; }
     [[nodiscard]] bool has_descriptor(const ServiceState& service, std::size_t factor) const;
     [[nodiscard]] bool may_connect(Exchange& exchange);
 
@@ -154,6 +157,8 @@ private:
     Time now_{};
     std::optional<Time> end_;
     std::size_t max_clients_, clients_ = 0;
+    std::size_t minimum_ = 0;      // each service can have so many clients, and as many servers
+    std::size_t reserved_ = 0;     // the sum for all services
     std::size_t tcp_clients_ = 0;  // the part of `clients_` with Mode::tcp
     std::size_t streams_ = 0;      // the streams of all multiplexed clients
     std::vector<std::unique_ptr<Connection>> all_;

@@ -11,6 +11,7 @@ namespace {
 
 // A service may have so many times the free descriptors. Its last clients still get servers.
 constexpr std::size_t kShareToAccept = 8, kShareToConnect = 16;
+constexpr std::size_t kLargestMinimum = 64;               // clients of one service
 constexpr Duration kLeastIdle = std::chrono::seconds(1);  // a younger connection is likely to get a request
 constexpr Duration kLeastPatience =
     std::chrono::milliseconds(100);  // a client that closes earlier has not given up waiting
@@ -170,13 +171,21 @@ void Balancer::serve_queue() {
 
 // ---- descriptors --------------------------------------------------------------------------------------------
 
+void Balancer::set_service_count(std::size_t count) {
+    const auto most = max_clients_ / 8;
+    minimum_ = count < 2 ? 0 : std::clamp<std::size_t>(most / count, 1, kLargestMinimum);
+    reserved_ = std::min(count * minimum_, most);
+}
+
+// For a service that has its minimum already.
 bool Balancer::has_descriptor(const ServiceState& service, std::size_t factor) const {
-    const auto all = max_clients_ + max_clients_ / 2;
+    const auto all = max_connections() - 2 * reserved_;
     return all_.size() < all && service.clients + service.servers < factor * (all - all_.size());
 }
 
 bool Balancer::has_room_for_client(const ServiceState& service) const {
-    const auto used = clients_ + tcp_clients_ / 3;
+    if (service.clients < minimum_) return clients_ < max_clients_ && all_.size() < max_connections();
+    const auto used = clients_ + tcp_clients_ / 3 + reserved_;
     return used < max_clients_ && service.clients < kShareToAccept * (max_clients_ - used) &&
            has_descriptor(service, kShareToAccept);
 }
@@ -184,6 +193,7 @@ bool Balancer::has_room_for_client(const ServiceState& service) const {
 bool Balancer::may_connect(Exchange& exchange) {
     auto& service = *exchange.client.service;
     if (has_descriptor(service, kShareToConnect)) return true;
+    if (service.servers < minimum_ && all_.size() < max_connections()) return true;
     exchange.delay = std::max(exchange.delay, Exchange::Delay::limited);
     make_room(service);
     return false;

@@ -5,7 +5,7 @@
 //   lvsd -> proxy   Commands, split into pieces. Put sets a virtual service with its routes, servers and weights; Drop
 //                   removes it. The pieces of the first Put of a service carry its listening sockets.
 //                   Share, Logs, Sockets, Files and BindSocket carry resources that the unprivileged worker cannot open.
-//   proxy -> lvsd   Hello (first message), Alive (once a second, with its counts), WantSockets and WantFiles. These
+//   proxy -> lvsd   Hello (first message), Alive (once a second, with its counts), Shortage, WantSockets and WantFiles. These
 //                   messages contain no data from a client.
 //
 // A later Put replaces routes and pools. A change of health or weight is a SetServers with only the changed servers.
@@ -106,7 +106,6 @@ inline constexpr std::size_t kMaxCounted = 256;
 struct Alive {  // the worker sends several if the counts do not fit into one
     std::vector<Counted> counted;
     std::uint64_t dropped_lines = 0;  // in access logs, since the last report
-    std::uint32_t full_service = 0;   // one that has just used up its share of the descriptors; 0: none
     friend bool operator==(const Alive&, const Alive&) = default;
 };
 struct WantSockets {  // lvsd answers with Sockets
@@ -116,7 +115,11 @@ struct WantSockets {  // lvsd answers with Sockets
 struct WantFiles {  // lvsd reads the folders again and answers with Files
     friend bool operator==(const WantFiles&, const WantFiles&) = default;
 };
-using Report = std::variant<Hello, Alive, WantSockets, WantFiles>;
+struct Shortage {                          // once a second while it lasts
+    std::vector<std::uint32_t> holders{};  // if a service lacks descriptors: those that have the most
+    friend bool operator==(const Shortage&, const Shortage&) = default;
+};
+using Report = std::variant<Hello, Alive, WantSockets, WantFiles, Shortage>;
 
 [[nodiscard]] Bytes encode(const Command& command);
 [[nodiscard]] Result<Command> decode_command(std::span<const std::uint8_t> bytes);

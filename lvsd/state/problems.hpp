@@ -44,6 +44,7 @@ enum class Cause : std::uint8_t {
     certificate,
     acme,
     proxy_resource,
+    proxy_descriptors,  // subject: a service that has many
     metrics,
     absent_hold,  // subject: the router
     state_not_stored,

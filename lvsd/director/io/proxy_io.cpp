@@ -70,6 +70,8 @@ void ProxyIo::poll() {
 void ProxyIo::add_problems(state::Problems& out) const {
     if (const auto refusal = manager_.refusal()) out.push_back({state::Cause::listen, to_string(*refusal)});
     add_error(out, state::Cause::proxy_resource, manager_.resource_error());
+    for (const auto& service : manager_.descriptor_holders())
+        out.push_back({state::Cause::proxy_descriptors, "", service});
 }
 
 }  // namespace lvs::director

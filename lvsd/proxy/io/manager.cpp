@@ -23,8 +23,8 @@ namespace {
 
 constexpr int kBacklog = 4096;
 constexpr unsigned kMaxDefaultWorkers = 16;
-constexpr Duration kDropAlert = std::chrono::minutes(10);  // how long the alert for dropped log lines lasts
-constexpr Duration kFullAlert = std::chrono::minutes(1);   // likewise, for a lack of descriptors
+constexpr Duration kDropAlert = std::chrono::minutes(10);     // how long the alert for dropped log lines lasts
+constexpr Duration kShortageAlert = std::chrono::minutes(1);  // likewise, for a wire::Shortage
 
 Supervisor::Program program_of(const ProxyManager::Options& options) {
     return {.path = options.program,
@@ -297,18 +297,32 @@ Result<void> ProxyManager::on_report(unsigned worker, std::span<const std::uint8
     if (const auto* alive = std::get_if<wire::Alive>(&*report)) {
         dropped_lines_ += alive->dropped_lines;
         if (alive->dropped_lines != 0) last_drop_ = monotonic_now();
-        if (alive->full_service != 0) {
-            full_service_ = alive->full_service;
-            last_full_ = monotonic_now();
-        }
         for (const auto& [service, part, counts] : alive->counted) {
             const auto found = stats_.find(service);
             (found == stats_.end() ? dropped_ : found->second).add(monotonic_now(), worker, part, counts);
         }
     }
+    if (const auto* shortage = std::get_if<wire::Shortage>(&*report)) {
+        note(shortage->holders, holders_);
+    }
     if (const auto* wish = std::get_if<wire::WantSockets>(&*report)) give_sockets(*workers_[worker], wish->is_v6);
     if (std::holds_alternative<wire::WantFiles>(*report)) give_files(worker);
     return {};
+}
+
+void ProxyManager::note(const std::vector<std::uint32_t>& services, Reported& out) const {
+    for (const auto id : services)
+        out[id] = monotonic_now();
+    std::erase_if(out, [this](const auto& entry) { return !stats_.contains(entry.first); });
+}
+
+std::vector<std::string> ProxyManager::recent(const Reported& reported) const {
+    std::vector<std::string> out;
+    for (const auto& [name, known] : sent_.by_name()) {
+        const auto found = reported.find(known.id);
+        if (found != reported.end() && monotonic_now() - found->second < kShortageAlert) out.push_back(name);
+    }
+    return out;
 }
 
 void ProxyManager::retain_rows() {
@@ -374,10 +388,6 @@ void ProxyManager::note_needs(const std::vector<Service>& services) {
 std::string ProxyManager::resource_error() const {
     for (const auto* error : {&socket_error_, &folder_error_, &log_error_})
         if (!error->empty()) return "cannot " + *error;
-    for (const auto& [name, known] : sent_.by_name())
-        if (known.id == full_service_ && monotonic_now() - last_full_ < kFullAlert)
-            return "cannot take more clients of " + name +
-                   ", which has its share of the open files; raise LimitNOFILE or `workers`";
     if (dropped_lines_ != 0 && monotonic_now() - last_drop_ < kDropAlert)
         return "cannot write the access log fast enough; " + std::to_string(dropped_lines_) +
                " lines were dropped since lvsd started";

@@ -82,6 +82,8 @@ public:
     [[nodiscard]] bool shares_memory_with(std::uint32_t pid) const;  // only then its sessions can be ended
     // The error of a log, a folder or a socket that the workers need, or empty.
     [[nodiscard]] std::string resource_error() const;
+    // If a worker has lacked descriptors in the last minute: the names of the services that had the most.
+    [[nodiscard]] std::vector<std::string> descriptor_holders() const { return recent(holders_); }
     // The active requests of a server include those that came through a removed service.
     [[nodiscard]] StatsTable::Total total(const std::string& service, std::uint64_t part) const;
     [[nodiscard]] const std::map<Endpoint, Fd>& listeners() const { return listeners_; }
@@ -94,6 +96,9 @@ public:
     void stop();
 
 private:
+    using Reported = std::map<std::uint32_t, Time>;  // when a wire::Shortage last had the service with this id
+    void note(const std::vector<std::uint32_t>& services, Reported& out) const;
+    [[nodiscard]] std::vector<std::string> recent(const Reported& reported) const;
     void open_memory();
     void retain_rows();
     [[nodiscard]] Result<Fd> listen_beside_own(const Endpoint& address) const;
@@ -131,8 +136,7 @@ private:
     bool is_transparent_ = false, opens_logs_ = false, lacks_slots_ = false;
     std::uint64_t dropped_lines_ = 0;  // in access logs
     Time last_drop_{};
-    std::uint32_t full_service_ = 0;  // the latest one that has lacked descriptors
-    Time last_full_{};
+    Reported holders_;
     std::string log_error_, folder_error_, socket_error_;
     BlockingWorker blocking_worker_{io_};
 };

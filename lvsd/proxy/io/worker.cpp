@@ -104,6 +104,7 @@ void Worker::on_second(Time now) {
     start_keepalives();
     find_unacknowledged();
     report();
+    report_shortage();
 }
 
 void Worker::release(Source& source) {

@@ -80,6 +80,7 @@ private:
     void close_bind_socket();
     void stop_listening(Service& service);
     bool send_report(const wire::Report& report);  // false: the link has no room
+    void report_shortage();
     void report();
     void log_records();
     void log(const ServiceState& service, const ServiceConfig& config, std::string_view client, const Access& access);

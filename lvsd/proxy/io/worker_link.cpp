@@ -4,6 +4,8 @@
 #include <fmt/core.h>
 #include <sys/random.h>
 
+#include <algorithm>
+
 #include "lvsd/proxy/io/worker_sources.hpp"
 #include "lvsd/proxy/service_updates.hpp"
 #include "lvsd/runtime/fd_link.hpp"
@@ -54,6 +56,7 @@ void Worker::stop_listening(Service& service) {
 void Worker::handle(wire::Put& command) {
     auto& service = services_[command.service];
     if (!service) service = std::make_shared<Service>();
+    balancer_->set_service_count(services_.size());
     if (command.tls) service->take(*command.tls);
     update_service(*service, command);
     std::erase_if(late_, [&service](const auto& entry) { return entry.second == service.get(); });
@@ -170,16 +173,33 @@ void Worker::report() {
     std::erase_if(services_, [](const auto& entry) {
         return entry.second->addresses.empty() && entry.second.use_count() == 1 && entry.second->counts.empty();
     });
-    std::uint32_t full = 0;
-    for (const auto& [id, service] : services_)
-        if (service->full && now_ - *service->full < std::chrono::seconds(2)) full = id;
+    balancer_->set_service_count(services_.size());
     do {
         const auto some = std::span(unreported_).last(std::min(unreported_.size(), wire::kMaxCounted));
         const auto drops = log_.dropped() - reported_drops_;
-        if (!send_report(wire::Alive{{some.begin(), some.end()}, drops, full})) return;
+        if (!send_report(wire::Alive{{some.begin(), some.end()}, drops})) return;
         reported_drops_ += drops;
         unreported_.resize(unreported_.size() - some.size());
     } while (!unreported_.empty());
+}
+
+void Worker::report_shortage() {
+    constexpr std::size_t kMaxHolders = 4;
+    const auto is_recent = [this](std::optional<Time> time) { return time && now_ - *time < std::chrono::seconds(2); };
+    wire::Shortage out;
+    bool is_full = false;
+    for (const auto& [id, service] : services_) {
+        is_full |= is_recent(service->full);
+    }
+    if (is_full) {
+        std::vector<std::pair<std::size_t, std::uint32_t>> held;
+        for (const auto& [id, service] : services_)
+            held.emplace_back(service->clients + service->servers, id);
+        std::sort(held.rbegin(), held.rend());
+        for (const auto& [count, id] : held)
+            if (out.holders.size() < kMaxHolders && 4 * count >= held.front().first) out.holders.push_back(id);
+    }
+    if (out != wire::Shortage{}) static_cast<void>(send_report(out));
 }
 
 // ---- the log ------------------------------------------------------------------------------------------------

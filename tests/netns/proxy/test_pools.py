@@ -193,8 +193,9 @@ def test_idle_clients_of_one_service_lock_nobody_out_and_raise_an_alert(site, mo
     monkeypatch.setattr(site.node, "start", lambda name, command: start(name, [*limit, *command]))
     site.start(f"{WEB}idle_timeout = '10m'\nroutes = [{{ respond = 200 }}]\n{OTHER}routes = [{{ servers = [{ONE}] }}]")
     idle = [site.ask() for _ in range(200)]
-    wait_for(lambda: "more clients of web" in str(site.director.status()["daemon"]), PATIENCE, "the alert is raised")
+    wait_for(lambda: "service web holds many" in str(site.director.status()["daemon"]), PATIENCE, "the alert is raised")
     assert servers_of([site.ask(port=81)]) == {"1": 1}
+    assert "service other" not in str(site.director.status()["daemon"])
     assert {client.result().status for client in idle} == {200}
 
 

@@ -207,5 +207,17 @@ TEST_F(Pools, CloseTheOldestIdleClientsOfAFullService) {
     EXPECT_NE(clients.back()->connection, nullptr);
 }
 
+TEST_F(Pools, LeaveEachServiceAMinimumWhileAllOthersHang) {
+    balancer.set_service_count(10);
+    for (int i = 0; i < 10; ++i) {
+        service = std::make_shared<ServiceState>();
+        reload({{{at(1)}}});
+        while (balancer.has_room_for_client(*service))
+            ask();
+        EXPECT_GE(service->servers, 12U) << "service " << i;
+    }
+    EXPECT_LE(balancer.connections().size(), 1500U);
+}
+
 }  // namespace
 }  // namespace lvs::proxy
