@@ -46,6 +46,13 @@ std::string tls_name(const Stream& stream, const Member& server) {
     return !given.empty() ? given : !server.host.empty() ? server.host : to_string(server.address.address);
 }
 
+// Whether the present lvsd would keep this request from the server.
+bool is_withdrawn(const SharedMemory& memory, const Member& server, const Stream& stream) {
+    const SharedMemory::Use use = memory.uses[server.slots.own];
+    if (use == SharedMemory::Use::sessions) return stream.destination().sticky != stats_key(server.address);
+    return use == SharedMemory::Use::none;
+}
+
 }  // namespace
 
 // ---- the choice of a server ---------------------------------------------------------------------------------
@@ -112,7 +119,9 @@ bool Balancer::serve(Exchange& exchange, Time rank) {
         const auto* chosen = pinned;
         if (chosen == nullptr) chosen = scheduler.choose(*memory_, from, avoided, stream.destination().hash);
         if (chosen == nullptr) break;
-        if (!take_place(exchange, *chosen, rank)) {
+        if (end_ && exchange.queued && is_withdrawn(*memory_, *chosen, stream)) {
+            avoided.push_back(chosen->address);
+        } else if (!take_place(exchange, *chosen, rank)) {
             full.push_back(chosen);
             if (pinned != nullptr) break;
             avoided.push_back(chosen->address);

@@ -10,6 +10,7 @@
 //   clients   the servers of persistent clients (scheduler.hpp).
 //   rates, connections   the counts of each client (client_limits.hpp).
 //   overloads   one for each pool, by its first slot (overload.hpp).
+//   uses      for each slot of a service: the widest Use of its server in the pools. Only lvsd writes them.
 //
 // An attacker may control a worker, so lvsd uses no number from here as an index without a bound.
 #pragma once
@@ -28,6 +29,8 @@ struct SharedMemory {
     static constexpr std::size_t kSlots = 65536, kRows = 128, kBuckets = 65536, kClientBuckets = 32768;
     static constexpr std::uint16_t kNoSlot = 0;
 
+    // The requests that a server may get. A process from before a restart has no other news of its servers.
+    enum class Use : std::uint8_t { all, sessions, none };
     struct Slot {
         std::atomic<Time> deadline;        // the TCP connections of this slot end then; Time::max(): never
         std::atomic<std::uint64_t> turns;  // in the first slot of a pool: the position of its round robin
@@ -75,6 +78,7 @@ struct SharedMemory {
     std::array<std::array<RateEntry, 8>, kClientBuckets> rates;
     std::array<Connections, kRows> connections;
     std::array<Overload, kSlots> overloads;
+    std::array<std::atomic<Use>, kSlots> uses;
 };
 static_assert(std::atomic<Time>::is_always_lock_free);
 

@@ -92,6 +92,21 @@ void SlotTable::set_deadlines(Time now, Owner& owner, const Deadlines& listed) {
     }
 }
 
+void SlotTable::set_uses(const Owner& owner, const std::vector<PoolConfig>& pools) {
+    using Use = SharedMemory::Use;
+    if (owner.servers.empty()) return;
+    std::map<std::uint64_t, Use> uses;
+    for (const auto& pool : pools)
+        for (const auto& member : pool.servers) {
+            if (member.weight != 0) uses[stats_key(member.address)] = Use::all;
+            if (member.has_sessions) uses.try_emplace(stats_key(member.address), Use::sessions);
+        }
+    for (const auto& [server, held] : owner.servers) {
+        const auto found = uses.find(server);
+        memory_.uses[held.slot] = found != uses.end() ? found->second : Use::none;
+    }
+}
+
 std::uint16_t SlotTable::take_slot(Time now) {
     if (!ended_.empty() && now - ended_.front().deadline >= kSlotRest) {
         const auto slot = ended_.front().slot;
@@ -134,11 +149,15 @@ bool SlotTable::update(Time now, std::vector<Service>& services) {
                 if (!pool.group.empty() && service.deadlines.contains(stats_key(member.address)))
                     groups[owner_name(pool.group)].emplace(stats_key(member.address), Time::max());
     follow(services, groups);
-    for (auto i = services.size() + groups.size(); i < owners_.size(); ++i)
+    for (auto i = services.size() + groups.size(); i < owners_.size(); ++i) {
+        set_uses(owners_[i], {});
         set_deadlines(now, owners_[i], {});
+    }
     bool has_room = true;
-    for (const auto& service : services)
+    for (const auto& service : services) {
         has_room &= update_owner(now, service.name, service.deadlines);
+        if (!service.is_starting) set_uses(owners_[by_name_.at(service.name)], service.pools);
+    }
     for (const auto& [name, servers] : groups)
         has_room &= update_owner(now, name, servers);
     for (auto& service : services)
@@ -149,7 +168,9 @@ bool SlotTable::update(Time now, std::vector<Service>& services) {
 
 // With routes, only a new configuration changes the deadlines.
 bool SlotTable::update_deadlines(Time now, const Service& service) {
-    return service.mode != Mode::tcp || update_owner(now, service.name, service.deadlines);
+    const bool has_room = service.mode != Mode::tcp || update_owner(now, service.name, service.deadlines);
+    if (!service.is_starting) set_uses(owners_[by_name_.at(service.name)], service.pools);
+    return has_room;
 }
 
 std::uint16_t SlotTable::slot_of(const std::string& owner, std::uint64_t server) const {

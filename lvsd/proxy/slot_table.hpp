@@ -28,7 +28,7 @@ public:
 
     // Takes the complete list of services, and sets the slots of each Member. False: some server got none.
     bool update(Time now, std::vector<Service>& services);
-    // For a service of the latest list: takes its new `deadlines`, or sets the slots of one of its pools.
+    // For a service of the latest list: takes its new `deadlines` and weights, or sets the slots of one of its pools.
     bool update_deadlines(Time now, const Service& service);
     void assign(const Service& service, PoolConfig& pool) const;
     // The connections or requests of a server (its stats_key()) in all processes. Absent: it has no slot.
@@ -53,6 +53,7 @@ private:
     bool update_owner(Time now, const std::string& name, const Deadlines& listed);
     [[nodiscard]] std::uint16_t slot_of(const std::string& owner, std::uint64_t server) const;
     void set_deadlines(Time now, Owner& owner, const Deadlines& listed);
+    void set_uses(const Owner& owner, const std::vector<PoolConfig>& pools);
     [[nodiscard]] std::uint16_t take_slot(Time now);
 
     SharedMemory& memory_;

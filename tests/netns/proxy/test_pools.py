@@ -226,3 +226,21 @@ def test_many_routes_are_shown_while_lvsd_waits_for_a_notify_program_to_stop(sit
     site.director.process.send(signal.SIGTERM)
     wait_for(lambda: "stop: stopping" in site.director.log(), PATIENCE, "lvsd stops")
     assert [len(service["routes"]) for service in site.director.status()["services"]] == [101]
+
+
+@pytest.mark.parametrize("event", ["nothing", "failure", "drain"])
+def test_requests_that_wait_across_a_restart_get_only_servers_in_use(site, event):
+    check = ", " + CHECK if event == "failure" else ""
+    site.start(f"{WEB}upper_threshold = 1\nroutes = [{{ servers = [{{ address = {ONE}{check} }}] }}]")
+    clients = [site.ask("/hold") for _ in range(5)]
+    site.wait_queues(waiting=4)
+    site.director.restart()
+    clients.append(site.ask())
+    site.wait_queues(waiting=1)
+    if event == "failure":
+        site.set_health(False)
+    if event == "drain":
+        site.node.run(["lvsctl", "--socket", site.director.socket, "drain", "127.0.0.1:8000"])
+    site.wait_queues(waiting=1 if event == "nothing" else 0)
+    site.release.set()
+    assert Counter(client.result().status for client in clients) == ({200: 6} if event == "nothing" else {200: 1, 503: 5})
