@@ -208,6 +208,14 @@ groups:
           summary: "Clients of {{ $labels.instance }} fail, although their servers pass the checks"
           description: "The responses of a server bypass the director, or full NAT has no source port left. lvsctl status names the server and the remedy."
 
+      - alert: LvsdOverloaded
+        expr: lvsd_alert{kind="overloaded"} == 1
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "A service of {{ $labels.instance }} loses requests that wait for a server"
+          description: "Its servers are at their limit. lvsctl status names the service. Add servers, or raise upper_threshold."
+
       - alert: LvsdConfigNotLoaded
         expr: lvsd_alert{kind="config-not-loaded"} == 1
         for: 1h

@@ -95,7 +95,10 @@ void Balancer::requeue(Pool& removed) {
 
 void Balancer::reject(Exchange& exchange, std::string_view reason) {
     ++queue_counts(exchange).responses[kRejected];
-    if (exchange.delay == Exchange::Delay::limited) exchange.stream.pool().overload(*memory_).on_lost(now_);
+    if (exchange.delay == Exchange::Delay::limited) {
+        exchange.stream.pool().overload(*memory_).on_lost(now_);
+        exchange.client.service->overloaded = now_;
+    }
     exchange.delay = Exchange::Delay::counted;
     if (exchange.queued) dequeue(exchange);
     exchange.stream.on_no_server(reason);
@@ -119,7 +122,11 @@ void Balancer::expire(Pool& pool) {
 void Balancer::count_loss(Exchange& exchange) {
     const auto& access = exchange.stream.access();
     const bool has_response = !exchange.queued && (access.status != 0 || access.bytes != 0);
-    if (!has_response && now_ - access.since >= kLeastPatience) exchange.stream.pool().overload(*memory_).on_lost(now_);
+    if (!has_response && now_ - access.since >= kLeastPatience) {
+        auto& overload = exchange.stream.pool().overload(*memory_);
+        overload.on_lost(now_);
+        if (overload.is_active(now_)) exchange.client.service->overloaded = now_;
+    }
     exchange.delay = Exchange::Delay::counted;
 }
 

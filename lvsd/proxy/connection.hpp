@@ -24,6 +24,7 @@ struct ServiceState {
     std::uint64_t tls_policy = 0;                      // it changes with `client_ca`
     std::size_t clients = 0, servers = 0;  // its connections; one to a server counts for the service that opened it
     std::optional<Time> full;              // when it last lacked descriptors
+    std::optional<Time> overloaded;        // when a queue last rejected a request, or lost one in an Overload
 };
 
 struct ClientConnection;

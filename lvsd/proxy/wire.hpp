@@ -115,8 +115,9 @@ struct WantSockets {  // lvsd answers with Sockets
 struct WantFiles {  // lvsd reads the folders again and answers with Files
     friend bool operator==(const WantFiles&, const WantFiles&) = default;
 };
-struct Shortage {                          // once a second while it lasts
-    std::vector<std::uint32_t> holders{};  // if a service lacks descriptors: those that have the most
+struct Shortage {                             // once a second while it lasts
+    std::vector<std::uint32_t> holders{};     // if a service lacks descriptors: those that have the most
+    std::vector<std::uint32_t> overloaded{};  // services that lose waiting requests; at most kMaxCounted
     friend bool operator==(const Shortage&, const Shortage&) = default;
 };
 using Report = std::variant<Hello, Alive, WantSockets, WantFiles, Shortage>;

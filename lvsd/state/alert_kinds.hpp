@@ -57,6 +57,7 @@ enum class AlertKind : std::uint8_t {
     announce,
     module,
     driver,
+    overloaded,
 };
 
 // An alert is urgent if clients notice it, or would after a failover or a restart.
@@ -133,6 +134,8 @@ inline constexpr std::array kAlertKinds{
     AlertKindRow{AlertKind::announce, "announce", Severity::urgent, NoticedBy::self},
     AlertKindRow{AlertKind::module, "module", Severity::warning, NoticedBy::self},
     AlertKindRow{AlertKind::driver, "driver", Severity::warning, NoticedBy::self},
+    AlertKindRow{AlertKind::overloaded, "overloaded", Severity::warning, NoticedBy::self,
+                 "services lose waiting requests", "lvsctl status --all"},
 };
 constexpr auto& words(AlertKind) {
     return kAlertKinds;

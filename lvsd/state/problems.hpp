@@ -45,6 +45,7 @@ enum class Cause : std::uint8_t {
     acme,
     proxy_resource,
     proxy_descriptors,  // subject: a service that has many
+    overloaded,         // subject: the service
     metrics,
     absent_hold,  // subject: the router
     state_not_stored,

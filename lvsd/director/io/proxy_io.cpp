@@ -72,6 +72,8 @@ void ProxyIo::add_problems(state::Problems& out) const {
     add_error(out, state::Cause::proxy_resource, manager_.resource_error());
     for (const auto& service : manager_.descriptor_holders())
         out.push_back({state::Cause::proxy_descriptors, "", service});
+    for (const auto& service : manager_.overloaded_services())
+        out.push_back({state::Cause::overloaded, "", service});
 }
 
 }  // namespace lvs::director

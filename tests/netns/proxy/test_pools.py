@@ -124,6 +124,7 @@ def test_a_full_queue_is_shown_and_costs_another_service_nothing(site):
     for client in clients:
         client.link.shutdown(socket.SHUT_WR)
     site.wait_queues(waiting=2066, rejected=50)
+    wait_for(lambda: "service web loses requests" in str(site.director.status()["daemon"]), PATIENCE, "the alert is raised")
     for client in flood:
         client.close()
     site.release.set()

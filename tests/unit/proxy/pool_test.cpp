@@ -219,5 +219,19 @@ TEST_F(Pools, LeaveEachServiceAMinimumWhileAllOthersHang) {
     EXPECT_LE(balancer.connections().size(), 1500U);
 }
 
+TEST_F(Pools, ReportAnOverloadOnlyAfterSeveralClientsHaveGivenUp) {
+    reload({{limited(1)}});
+    std::vector<Peer*> clients;
+    for (int i = 0; i < 10; ++i)
+        clients.push_back(&ask());
+    pass(1s);
+    balancer.serve_queue();
+    for (std::size_t i = 1; i <= 8; ++i) {
+        EXPECT_FALSE(service->overloaded);
+        close(*clients[i]);
+    }
+    EXPECT_TRUE(service->overloaded);
+}
+
 }  // namespace
 }  // namespace lvs::proxy
