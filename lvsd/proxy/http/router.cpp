@@ -220,7 +220,8 @@ void add_response_headers(http::Head& head, const Request& request, const Destin
     const auto* server = route.pool ? route.pool->find(key) : nullptr;
     if (route.response.adds()) {
         auto values = request.variables();
-        const auto shown = server == nullptr ? "" : server->name.empty() ? to_string(address) : server->name;
+        auto shown = server != nullptr ? server->name : std::string();  // a reload may have removed it
+        if (shown.empty() && address != Endpoint{}) shown = to_string(address);
         values.server = shown;
         route.response.add(head, values);
     }

@@ -233,5 +233,14 @@ TEST_F(Pools, ReportAnOverloadOnlyAfterSeveralClientsHaveGivenUp) {
     EXPECT_TRUE(service->overloaded);
 }
 
+TEST_F(Pools, NameARemovedServerByItsAddress) {
+    service->config = std::make_shared<ServiceConfig>(
+        config_with(Mode::http, {{.servers = {{at(1)}}, .rules = {.response = {{"By: ${server}"}}}}}));
+    auto& client = ask();
+    reload({{{at(2)}}});
+    answer_all();
+    EXPECT_THAT(client.take(), testing::HasSubstr("By: 10.0.0.1:1\r\n"));
+}
+
 }  // namespace
 }  // namespace lvs::proxy
