@@ -109,7 +109,7 @@ TEST_F(Pools, PassWaitingRequestsToTheNewPoolOfTheirRoute) {
     reload({{limited(1), limited(2)}}, 20);
     pool().change({{0, limited(1, 0)}});
     EXPECT_EQ(answer_all(), "1/0 2/0 2/0 ");
-    EXPECT_EQ(queue_counts().flow, (Flow{2, 2}));
+    EXPECT_EQ(queue_counts().flow, (Flow{5, 5})) << "two requests have waited in two pools each, and one in a third";
 }
 
 TEST_F(Pools, PassTheRequestsOfARemovedRouteOnlyToTheSameServers) {
