@@ -416,6 +416,7 @@ void fields(V& visit, S& s) {
     visit("path", s.path);
     visit("action", s.action);
     visit("pool", s.pool);
+    visit("persistent", s.is_persistent);
     visit("sticky_cookie", s.sticky_cookie);
     visit("servers", s.servers);
     visit("standby", s.standby);
@@ -490,6 +491,7 @@ void fields(V& visit, S& s) {
     visit("leaving", s.is_leaving);
     visit("queues", s.queues, kSilent);
     visit("routes", s.routes, kSilent);
+    visit("persistent", s.is_persistent);
     visit("merge_slashes", s.merges_slashes);
     visit("trusted_proxies", s.trusted_proxies);
     visit("access", s.access);

@@ -504,8 +504,9 @@ struct HttpRoute {
     bool strips_prefix = false;
     std::uint16_t respond = 0;
     Responses responses{};
-    std::string pool{};      // its name; empty: the route takes no servers
-    RouteSecrets secrets{};  // not in the JSON; see with_secrets()
+    std::string pool{};          // its name; empty: the route takes no servers
+    bool is_persistent = false;  // its service or its group has `persistence`
+    RouteSecrets secrets{};      // not in the JSON; see with_secrets()
     friend bool operator==(const HttpRoute&, const HttpRoute&) = default;
 };
 
@@ -613,6 +614,7 @@ struct Service {
     bool is_active = true;  // false: it exists only on the master, which this director is not; not in the JSON
     std::vector<HttpRoute> routes;
     std::vector<Queue> queues{};  // only of pools that have a limit, or in which a request has waited
+    bool is_persistent = false;
     bool merges_slashes = true;
     std::vector<std::string> trusted_proxies{};
     Access access{};

@@ -166,7 +166,31 @@ void schedule(Traced& out, const Service& service, const Entry& entry) {
         if (server->address != out.server) out.others.emplace_back(server->address, load_text(*server));
 }
 
+// Empty: `allow` and `deny` admit the client.
+std::string why_refused(const IpAddress& client, const Access& access, const ReadText& read) {
+    std::vector<std::string> unread;
+    const model::Rules rules{read_networks(access.allow, read, unread), read_networks(access.deny, read, unread)};
+    if (rules.deny.contains(client)) return "it is refused, because the client is in `deny`";
+    if (!unread.empty()) return fmt::format("it may be refused by {}, which cannot be read now", unread.front());
+    return rules.admits(client) ? "" : "it is refused, because the client is not in `allow`";
+}
+
 }  // namespace
+
+model::Networks read_networks(const std::vector<std::string>& written, const ReadText& read,
+                              std::vector<std::string>& unread) {
+    model::Networks out{written, {}};
+    std::vector<Prefix> all;
+    for (const auto& item : written) {
+        const auto text = item.starts_with('/') && read ? read(item) : std::optional(item);
+        if (const auto more = text ? model::parse_networks(*text) : Result<std::vector<Prefix>>(); more && text)
+            all.insert(all.end(), more->begin(), more->end());
+        else
+            unread.push_back(item);
+    }
+    out.add(std::move(all));
+    return out;
+}
 
 std::optional<Entry> parse_entry(std::string_view table, const Service& service) {
     std::optional<Entry> out;
@@ -190,12 +214,14 @@ std::optional<Client> parse_client(std::string_view text) {
     return std::nullopt;
 }
 
-Traced trace(const Client& client, const Service& service, const Tables& tables) {
+Traced trace(const Client& client, const Service& service, const Tables& tables, const ReadText& read) {
     Traced out;
+    if (service.mode != state::ServiceMode::http) out.why = why_refused(client.address, service.access, read);
+    if (!out.why.empty()) return out;
     if (service.mode == state::ServiceMode::tcp) {
-        out.why =
-            fmt::format("lvsd-proxy takes it, and chooses a server with the scheduler {}; `access_log` shows which",
-                        service.scheduler);
+        out.why = fmt::format(
+            "lvsd-proxy takes it, and chooses a server with the scheduler {}{}; `access_log` shows which",
+            service.scheduler, service.is_persistent ? ", unless `persistence` keeps the client on one" : "");
         for (const auto& server : service.servers)
             out.others.emplace_back(
                 server.address,

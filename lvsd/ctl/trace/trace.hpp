@@ -51,7 +51,14 @@ struct Traced {
     std::string why{};
     std::vector<std::pair<Endpoint, std::string>> others{};  // servers that were not chosen, and why
 };
-[[nodiscard]] Traced trace(const Client& client, const state::Service& service, const Tables& tables);
+// Gives the texts of files with networks.
+using ReadText = std::function<std::optional<std::string>(const std::string& path)>;
+// `unread` gets the files whose networks are missing from the result.
+[[nodiscard]] model::Networks read_networks(const std::vector<std::string>& written, const ReadText& read,
+                                            std::vector<std::string>& unread);
+
+[[nodiscard]] Traced trace(const Client& client, const state::Service& service, const Tables& tables,
+                           const ReadText& read = {});
 
 [[nodiscard]] std::string trace_text(const Client& client, const state::Service& service, const Traced& traced);
 [[nodiscard]] std::string trace_json(const Traced& traced);
@@ -71,8 +78,6 @@ struct Url {
 };
 [[nodiscard]] std::optional<Url> parse_url(std::string_view text);  // "https://www.example.org/api/x?y"
 // `others` has all servers of the route, each with its share or with the reason why it has none.
-// `read` gives the texts of files with networks.
-using ReadText = std::function<std::optional<std::string>(const std::string& path)>;
 [[nodiscard]] Traced trace(const Url& url, const state::Service& service, const ReadText& read = {});
 [[nodiscard]] std::string trace_text(const Url& url, const state::Service& service, const Traced& traced);
 

@@ -18,6 +18,11 @@
 namespace lvs::ctl {
 namespace {
 
+std::optional<std::string> read_network_file(const std::string& path) {
+    std::ifstream file(path);
+    return file ? std::optional(std::string{std::istreambuf_iterator<char>(file), {}}) : std::nullopt;
+}
+
 class TraceCommand : public Command {
 public:
     void declare(CLI::App& app) override {
@@ -60,7 +65,8 @@ public:
                 "cannot read /proc/net/ip_vs: {}; run this as root on a director with IPVS", std::strerror(errno)));
         const std::string text{std::istreambuf_iterator<char>(table), {}};
         const auto traced =
-            trace(*client, *service, {parse_entry(text, *service), read_connections(*client), expires_quiescent()});
+            trace(*client, *service, {parse_entry(text, *service), read_connections(*client), expires_quiescent()},
+                  read_network_file);
         return context.json ? report_json(trace_json(traced)) : print(trace_text(*client, *service, traced));
     }
 
@@ -70,10 +76,6 @@ private:
         url.method = method_;
         url.headers = headers_;
         url.client = IpAddress::parse(from_);
-        const auto read = [](const std::string& path) {
-            std::ifstream file(path);
-            return file ? std::optional(std::string{std::istreambuf_iterator<char>(file), {}}) : std::nullopt;
-        };
         auto json = ask(context.source, {.method = "DescribeWithSecrets"});
         if (!json) json = fetch_description(context.source);  // the caller is no admin
         const auto snapshot = json ? state::parse_json(*json) : std::unexpected(json.error());
@@ -85,7 +87,7 @@ private:
             if (context.json && !out.empty())
                 return report_failure(
                     fmt::format("several services have the port {}; with --json, name one", url.port));
-            const auto traced = trace(url, service, read);
+            const auto traced = trace(url, service, read_network_file);
             out += context.json ? trace_json(traced) : trace_text(url, service, traced);
         }
         if (!out.empty()) return context.json ? report_json(out) : print(out);

@@ -45,7 +45,7 @@ void share_out(Traced& out, const HttpRoute& route, const Service& service) {
         if (weight != 0 && weight == sum) out.server = server->address;
         out.others.emplace_back(server->address,
                                 weight == 0 ? why_not(*server)
-                                : route.scheduler == "wrr"
+                                : route.scheduler == "wrr" && !route.is_persistent
                                     ? fmt::format("gets {} of {}", weight, sum)
                                     : fmt::format("has weight {} in scheduler {}", weight, route.scheduler));
     }
@@ -55,6 +55,9 @@ void share_out(Traced& out, const HttpRoute& route, const Service& service) {
     else if (sum == 0)
         out.why += route.action == "tls" ? "\nNo server is left: the connection is closed"
                                          : "\nNo server is left: the response is 503";
+    else if (route.is_persistent)
+        out.why += fmt::format(
+            "\n`persistence` keeps a known client on its server. For a new one, scheduler {} chooses", route.scheduler);
     else if (route.scheduler == "wrr")
         out.why += "\nThe servers take turns by weight";
     else
@@ -154,16 +157,10 @@ private:
     void say(std::string_view line) { out_.why += (out_.why.empty() ? "" : "\n") + printable(line); }
 
     model::Networks networks(const std::vector<std::string>& written) {
-        model::Networks out{written, {}};
-        std::vector<Prefix> all;
-        for (const auto& item : written) {
-            const auto text = item.starts_with('/') && read_ ? read_(item) : std::optional(item);
-            if (const auto more = text ? model::parse_networks(*text) : Result<std::vector<Prefix>>(); more && text)
-                all.insert(all.end(), more->begin(), more->end());
-            else
-                say(fmt::format("{} cannot be read now, so its addresses are missing here.", item));
-        }
-        out.add(std::move(all));
+        std::vector<std::string> unread;
+        auto out = read_networks(written, read_, unread);
+        for (const auto& item : unread)
+            say(fmt::format("{} cannot be read now, so its addresses are missing here.", item));
         return out;
     }
 

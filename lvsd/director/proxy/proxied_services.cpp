@@ -42,6 +42,7 @@ state::HttpRoute shown_route(const model::VirtualService& config, const model::H
     if (const auto* pool = pool_of(config, route)) {
         out.action = route.match.passes_tls() ? "tls" : "http";
         out.pool = pool->name;
+        out.is_persistent = pool->group.persistence || config.persistence;
         out.scheduler = pool->scheduler;
         out.servers.assign(pool->servers.begin(), pool->servers.end());
     }

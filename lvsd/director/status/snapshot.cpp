@@ -447,6 +447,7 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
     for (const auto* status : engine.service_list()) {
         auto& service = out.services.emplace_back(build(*status));
         const auto& config = *status->config;
+        service.is_persistent = config.persistence.has_value();
         service.access = state::access_of(config.proxy.rules);
         if (readings.extent == Extent::full && readings.proxy_totals && config.runs_on(model::Planes::proxy))
             show_routes(*status, readings.proxy_totals, service,

@@ -200,5 +200,36 @@ TEST(Trace, SchedulersAreExplained) {
     EXPECT_EQ(trace(kClient, service(), known).why, "the service is not in the kernel's table");
 }
 
+TEST(Trace, AllowAndDenyComeFirst) {
+    for (const auto mode : {state::ServiceMode::tcp, state::ServiceMode::ipvs}) {
+        auto guarded = service();
+        guarded.mode = mode;
+        guarded.access.allow = {"10.0.0.0/8"};
+        EXPECT_THAT(trace(kClient, guarded, tables()).why, HasSubstr("not in `allow`"));
+        guarded.access.allow = {"203.0.113.0/24"};
+        EXPECT_THAT(trace(kClient, guarded, tables()).why, HasSubstr("scheduler"));
+        guarded.access.deny = {"/blocked"};
+        EXPECT_THAT(trace(kClient, guarded, tables()).why, HasSubstr("cannot be read"));
+        const ReadText read = [](const std::string&) { return "203.0.113.7\n"; };
+        EXPECT_THAT(trace(kClient, guarded, tables(), read).why, HasSubstr("in `deny`"));
+    }
+}
+
+TEST(Trace, NamesThePersistenceOfTheProxy) {
+    auto proxied = service();
+    proxied.mode = state::ServiceMode::tcp;
+    proxied.is_persistent = true;
+    EXPECT_THAT(trace(kClient, proxied, {}).why, HasSubstr("`persistence`"));
+    auto& route = proxied.routes.emplace_back();
+    route.action = "http";
+    route.scheduler = "wrr";
+    route.is_persistent = true;
+    for (auto& server : proxied.servers) {
+        server.effective_weight = 1;
+        route.servers.push_back(server.address);
+    }
+    EXPECT_THAT(trace(parse_url("http://a/").value(), proxied).why, HasSubstr("`persistence`"));
+}
+
 }  // namespace
 }  // namespace lvs::ctl
