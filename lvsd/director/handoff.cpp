@@ -15,6 +15,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr int kVersion = 1;
+constexpr std::uint8_t kHighestTier = 15;
 constexpr std::int64_t kLatest = INT64_MAX / 2000;  // microseconds
 constexpr std::array kModes{engine::Admin::disabled, engine::Admin::draining, engine::Admin::maintenance};
 
@@ -62,7 +63,7 @@ public:
     bool read(std::string_view line) {
         try {
             record_ = std::move(json::parse(line).as_object());
-            return read_commands() && read_orders() && read_services() && read_machine();
+            return read_commands() && read_orders() && read_services() && read_former_address() && read_machine();
         } catch (const std::exception&) {
             return false;
         }
@@ -157,6 +158,26 @@ private:
         return true;
     }
 
+    bool read_former_address() {
+        if (!has("former_address")) return true;
+        const Duration deadline(get<std::int64_t>("monotonic_ns"));
+        if (deadline < Duration{} || deadline > std::chrono::years(100)) return false;
+        FormerAddress former{get("service"),
+                             get("name"),
+                             get<std::uint16_t>("port"),
+                             parse_endpoint(get("former_address")).value(),
+                             get("target"),
+                             Weight::make(get<std::int64_t>("weight")).value(),
+                             get<std::uint8_t>("tier"),
+                             get<bool>("siblings"),
+                             Time(deadline)};
+        if (!runner::is_server_address(former.server.address) || former.tier > kHighestTier) return false;
+        for (const auto& each : record_.at("successors").as_array())
+            former.successors.insert(parse_endpoint(each.as_string()).value());
+        out_.former_addresses.push_back(std::move(former));
+        return true;
+    }
+
     bool read_machine() {
         if (has("sync_daemon"))
             out_.sync_daemons.insert({get("sync_daemon") == "master" ? ipvs::SyncRole::master : ipvs::SyncRole::backup,
@@ -183,6 +204,22 @@ private:
     const Machine& machine_;
     json::object record_;
 };
+
+json::object record_of(const FormerAddress& former) {
+    json::array successors;
+    for (const auto& each : former.successors)
+        successors.emplace_back(to_string(each));
+    return {{"former_address", to_string(former.server)},
+            {"service", former.service},
+            {"name", former.name},
+            {"port", former.port},
+            {"target", former.target},
+            {"weight", former.weight.value()},
+            {"tier", former.tier},
+            {"siblings", former.had_siblings},
+            {"monotonic_ns", former.deadline.time_since_epoch().count()},
+            {"successors", successors}};
+}
 
 json::object record_of(const model::HostKey& key, const model::HostRecord& record) {
     if (!key.is_srv) return {{"host_name", key.name}, {"address", to_string(record.address)}};
@@ -237,6 +274,8 @@ std::string print_handoff(const Handoff& handoff, const Machine& machine) {
     for (const auto& [key, records] : handoff.hosts)
         for (const auto& each : records)
             add_line(out, record_of(key, each));
+    for (const auto& former : handoff.former_addresses)
+        add_line(out, record_of(former));
     for (const auto& [service, server, is_drain, time] : handoff.timers)
         add_line(out, {{"timer", is_drain ? "drain" : "slow_start"},
                        {"address", ipvs::to_string(service)},
@@ -265,6 +304,7 @@ Recovered parse_handoff(std::string_view text, const Machine& machine) {
         auto& handoff = out.handoff;
         handoff.owned.clear();
         handoff.timers.clear();
+        handoff.former_addresses.clear();
         handoff.sync_daemons.clear();
         handoff.sysctls.clear();
         handoff.proxies.clear();

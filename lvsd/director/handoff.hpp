@@ -18,6 +18,7 @@
 
 #include "ipvs/event.hpp"
 #include "ipvs/sync.hpp"
+#include "lvsd/director/config/former_addresses.hpp"
 #include "lvsd/engine/engine.hpp"
 #include "lvsd/model/host_addresses.hpp"
 
@@ -48,6 +49,7 @@ struct Handoff {
     // The changes that lvsd has made to this machine since its boot.
     ipvs::Owned owned;
     std::vector<engine::ServerTimer> timers;  // as of the last reload or stop; a crash can end a slow start
+    std::vector<FormerAddress> former_addresses;
     ipvs::SyncDaemons sync_daemons;
     ipvs::SysctlValues sysctls;    // the values that lvsd found, and restores when it stops
     std::vector<Process> proxies;  // lvsd-proxy processes; those of a former lvsd finish their connections

@@ -19,6 +19,7 @@ HostKey key_of(const RealServer& server) {
 // In SRV records, weight 0 means "rarely", and the priorities need not be consecutive.
 std::vector<RealServer> servers_of(const RealServer& written, const HostAddresses& known) {
     if (written.host.empty()) return {written};
+    if (!written.address.address.is_unspecified()) return {written};  // a former address of the name
     const auto found = known.find(key_of(written));
     if (found == known.end()) return {};
     std::set<std::uint16_t> priorities;

@@ -2,145 +2,154 @@
 #include "lvsd/director/config/former_addresses.hpp"
 
 #include <algorithm>
-#include <set>
-#include <utility>
+#include <iterator>
+#include <map>
+#include <tuple>
 
 namespace lvs::director {
 namespace {
 
-bool has_same_entry(const model::RealServer& a, const model::RealServer& b) {
-    return a.srv == b.srv && (!a.srv.empty() || (a.host == b.host && a.address.port == b.address.port));
+std::set<Endpoint> endpoints_of_entry(const model::RealServer& entry, const model::HostAddresses& known) {
+    std::set<Endpoint> out;
+    const auto found = known.find({entry.host, entry.address.address.family(), entry.is_srv});
+    if (found == known.end()) return out;
+    for (const auto& record : found->second)
+        out.insert({record.address, entry.is_srv ? record.port : entry.address.port});
+    return out;
 }
 
-// `like` is a successor. Unlike `former`, it has the settings of the file, from before full NAT was resolved.
-void add_former(model::VirtualService& service, const model::RealServer& former, model::RealServer like) {
-    like.address = former.address;
-    like.host = former.host;
-    like.weight = former.weight;
-    like.tier = former.tier;
-    like.has_siblings = true;
-    service.servers.push_back(std::move(like));
+// The servers of one service as the engine has them.
+class RunningServers {
+public:
+    explicit RunningServers(const engine::ServiceStatus* status) : status_(status) {
+        if (status == nullptr) return;
+        for (const auto& server : status->servers)
+            if (!server.is_leaving && !server.is_sorry) servers_.emplace(server.address, &server);
+    }
+
+    // Null: it is not up, or it has no host name.
+    [[nodiscard]] const model::RealServer* serving(const Endpoint& address) const {
+        if (!is_in(address, engine::ServerState::up)) return nullptr;
+        const auto& server = *std::ranges::find(status_->config->servers, address, &model::RealServer::address);
+        return server.host.empty() ? nullptr : &server;
+    }
+
+    // After a restart, the former server is `starting` until its check has a result again.
+    [[nodiscard]] bool need(const FormerAddress& former) const {
+        using State = engine::ServerState;
+        if (!is_in(former.server, State::up) && !is_in(former.server, State::starting)) return false;
+        return std::ranges::any_of(former.successors, [this](const Endpoint& each) {
+            return !servers_.contains(each) || is_in(each, State::starting) || is_in(each, State::down);
+        });
+    }
+
+private:
+    [[nodiscard]] bool is_in(const Endpoint& address, engine::ServerState wanted) const {
+        const auto found = servers_.find(address);
+        return found != servers_.end() && found->second->state == wanted && found->second->overrides.empty();
+    }
+
+    const engine::ServiceStatus* status_;
+    std::map<Endpoint, const engine::ServerStatus*> servers_;
+};
+
+// The addresses of one entry of the file, at the last resolution and now.
+struct AddressChange {
+    const model::RealServer& entry;
+    std::set<Endpoint> had, has;
+
+    void add_lost(std::vector<FormerAddress>& out, const RunningServers& running, Time deadline) const {
+        for (const auto& address : had)
+            if (const auto* server = has.contains(address) ? nullptr : running.serving(address))
+                out.push_back({"", entry.host, entry.address.port, address, server->host, server->weight, server->tier,
+                               server->has_siblings, deadline});
+    }
+
+    // Empty: the former address is back, or nothing replaces it.
+    [[nodiscard]] std::set<Endpoint> successors_of(const FormerAddress& former) const {
+        std::set<Endpoint> out;
+        if (has.contains(former.server) || former.server.address.family() != entry.address.address.family()) return out;
+        for (const auto& address : has)
+            if (former.successors.contains(address) || (!had.empty() && !had.contains(address))) out.insert(address);
+        return out;
+    }
+};
+
+// The server comes last, so another entry with its address keeps its own settings.
+void add_former(model::VirtualService& service, const model::RealServer& entry, const FormerAddress& former) {
+    auto server = entry;
+    server.address = former.server;
+    server.has_siblings = true;
+    if (former.had_siblings) server.cookie.clear();
+    if (std::exchange(server.is_srv, false)) {
+        server.srv = entry.host;
+        server.host = former.target;
+        server.weight = former.weight;
+        server.tier = former.tier;
+    }
+    for (auto& pool : service.pools) {
+        const auto found = std::ranges::find_if(pool.servers, [&entry](const model::PoolServer& each) {
+            return each.host == entry.host && each.endpoint() == entry.address;
+        });
+        if (found == pool.servers.end()) continue;
+        model::PoolServer member(server.address, server.host);
+        member.checks = found->checks;
+        pool.servers.push_back(std::move(member));
+    }
+    service.servers.push_back(std::move(server));
+}
+
+// The entries that can have former addresses.
+std::vector<model::RealServer> checked_names(const model::VirtualService& service) {
+    std::vector<model::RealServer> out;
+    if (service.select == model::Select::one) return out;
+    std::ranges::copy_if(service.servers, std::back_inserter(out),
+                         [](const model::RealServer& each) { return !each.host.empty() && !each.checks.empty(); });
+    return out;
 }
 
 }  // namespace
 
-// One service as the engine has it.
-class FormerAddresses::Service {
-public:
-    Service(Time now, const engine::ServiceStatus& status) : now_(now), config_(*status.config) {
-        for (const auto& server : status.servers)
-            if (!server.is_leaving) servers_.emplace(server.address, &server);
-    }
-
-    [[nodiscard]] bool needs(const Endpoint& former, const Stay& stay) const {
-        const auto& server = *servers_.at(former);
-        if (now_ >= stay.deadline || server.state != engine::ServerState::up || !server.overrides.empty()) return false;
-        return std::ranges::any_of(stay.successors, [this](const Endpoint& each) { return is_awaited(each); });
-    }
-
-    Stays add_to(model::VirtualService& next, const Stays& before) const {
-        if (next.runs_on(model::Planes::layer7)) return add_to_pools(next, before);
-        std::set<Endpoint> listed;
-        for (const auto& server : next.servers)
-            listed.insert(server.address);
-        if (next.sorry_server) listed.insert(next.sorry_server->address);
-        Stays out;
-        for (const auto& former : config_.servers) {
-            if (former.host.empty() || former.checks.empty() || listed.contains(former.address)) continue;
-            const auto known = before.find(former.address);
-            Stay stay{known != before.end() ? known->second.deadline : now_ + next.drain_timeout, {}};
-            const model::RealServer* successor = nullptr;
-            for (const auto& each : next.servers) {
-                const bool is_new =
-                    !servers_.contains(each.address) ||
-                    (known != before.end() && std::ranges::count(known->second.successors, each.address) != 0);
-                if (!is_new || !has_same_entry(each, former)) continue;
-                stay.successors.push_back(each.address);
-                successor = &each;
-            }
-            if (successor == nullptr || !needs(former.address, stay)) continue;
-            add_former(next, former, *successor);
-            out.emplace(former.address, std::move(stay));
-        }
-        return out;
-    }
-
-private:
-    // Two names can have one address, so only a pool shows which server replaces which.
-    Stays add_to_pools(model::VirtualService& next, const Stays& before) const {
-        Stays out;
-        for (std::size_t i = 0; i < std::min(next.pools.size(), config_.pools.size()); ++i) {
-            const auto& had = config_.pools[i].servers;
-            const auto has = next.pools[i].servers;
-            const std::set<Endpoint> were_listed(had.begin(), had.end()), listed(has.begin(), has.end());
-            for (const auto& former : had) {
-                if (former.host.empty() || listed.contains(former)) continue;
-                const auto known = before.contains(former) ? before.at(former) : Stay{now_ + next.drain_timeout, {}};
-                Stay stay{known.deadline, {}};
-                for (const auto& each : has) {
-                    const bool is_new =
-                        !were_listed.contains(each) || std::ranges::count(known.successors, each.endpoint()) != 0;
-                    if (is_new && !each.host.empty()) stay.successors.push_back(each.endpoint());
-                }
-                if (!needs(former, stay) || !add_to_pool(next, next.pools[i], former)) continue;
-                auto& all = out[former];
-                all.deadline = stay.deadline;
-                all.successors.insert(all.successors.end(), stay.successors.begin(), stay.successors.end());
+void FormerAddresses::add_to(model::Config& next, const model::HostAddresses& known, Time now,
+                             const engine::Engine& engine, bool is_reload) {
+    if (all_.empty() && known == known_) return;
+    std::map<std::tuple<std::string, std::string, std::uint16_t>, std::vector<FormerAddress>> by_entry;
+    for (const auto& former : std::exchange(all_, {}))
+        by_entry[{former.service, former.name, former.port}].push_back(former);
+    const auto& before = engine.config().services;
+    const bool is_start = before.empty();
+    const auto predecessors = model::predecessors(engine::identities_of(before), engine::identities_of(next.services));
+    for (std::size_t i = 0; i < next.services.size(); ++i) {
+        auto& service = next.services[i];
+        const auto entries = checked_names(service);
+        if (entries.empty() || (!is_start && !predecessors[i])) continue;
+        const auto& former_name = is_start ? service.name : before[*predecessors[i]].name;
+        const RunningServers running(engine.service(former_name));
+        for (const auto& entry : entries) {
+            const AddressChange change{entry, endpoints_of_entry(entry, known_), endpoints_of_entry(entry, known)};
+            auto& candidates = by_entry[{former_name, entry.host, entry.address.port}];
+            if (!is_reload || entry.resolve == model::Resolve::follow)
+                change.add_lost(candidates, running, now + service.drain_timeout);
+            for (auto former : candidates) {
+                former.service = service.name;
+                former.successors = change.successors_of(former);
+                const bool is_needed = is_start ? !former.successors.empty() : running.need(former);
+                const bool is_sorry = service.sorry_server && service.sorry_server->address == former.server;
+                if (!is_needed || is_sorry || now >= former.deadline) continue;
+                add_former(service, entry, former);
+                all_.push_back(std::move(former));
             }
         }
-        return out;
     }
-
-    // False: the server has no checks, or `next` uses its address with other ones.
-    bool add_to_pool(model::VirtualService& next, model::Pool& pool, model::PoolServer former) const {
-        const auto& server = *std::ranges::find(config_.servers, former.endpoint(), &model::RealServer::address);
-        if (server.checks.empty() || (next.sorry_server && next.sorry_server->address == server.address)) return false;
-        const auto listed = std::ranges::find(next.servers, server.address, &model::RealServer::address);
-        if (listed != next.servers.end()) {
-            if (listed->checks != server.checks) return false;
-            former.host = listed->host;
-        } else {
-            auto copy = server;
-            copy.forward = next.servers.front().forward;  // as before full NAT was resolved
-            copy.sources.clear();
-            copy.has_siblings = true;
-            next.servers.push_back(std::move(copy));
-        }
-        pool.servers.push_back(std::move(former));
-        return true;
-    }
-
-    [[nodiscard]] bool is_awaited(const Endpoint& successor) const {
-        const auto found = servers_.find(successor);
-        if (found == servers_.end()) return true;
-        const auto& server = *found->second;
-        return server.overrides.empty() &&
-               (server.state == engine::ServerState::starting || server.state == engine::ServerState::down);
-    }
-
-    Time now_;
-    const model::VirtualService& config_;
-    std::map<Endpoint, const engine::ServerStatus*> servers_;
-};
-
-void FormerAddresses::add_to(model::Config& next, Time now, const engine::Engine& engine) {
-    auto before = std::exchange(services_, {});
-    const auto has_name = [](const model::RealServer& server) { return !server.host.empty(); };
-    for (auto& service : next.services) {
-        const auto* status = engine.service(service.name);
-        if (status == nullptr || service.select == model::Select::one ||
-            std::ranges::none_of(service.servers, has_name))
-            continue;
-        auto stays = Service(now, *status).add_to(service, before[service.name]);
-        if (!stays.empty()) services_.emplace(service.name, std::move(stays));
-    }
+    known_ = known;
 }
 
 bool FormerAddresses::has_needless(Time now, const engine::Engine& engine) const {
-    for (const auto& [name, stays] : services_) {
-        const Service service(now, *engine.service(name));
-        for (const auto& [former, stay] : stays)
-            if (!service.needs(former, stay)) return true;
+    for (auto each = all_.begin(); each != all_.end();) {
+        const auto& service = each->service;
+        const RunningServers running(engine.service(service));
+        for (; each != all_.end() && each->service == service; ++each)
+            if (now >= each->deadline || !running.need(*each)) return true;
     }
     return false;
 }

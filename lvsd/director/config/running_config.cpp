@@ -63,11 +63,13 @@ std::uint64_t RunningConfig::sources() const {
     return names_.generation() + added_values_.generation + (written_ ? host_.network_generation() : 0);
 }
 
-std::optional<model::Config> RunningConfig::preview(const model::Config& config,
+std::optional<model::Config> RunningConfig::preview(Time now, const model::Config& config,
                                                     const model::HostAddresses& addresses) const {
     if (!needs_resolution(config)) return std::nullopt;
     auto out = config;
     (void)add_servers(out, added_);
+    auto former = former_addresses_;
+    former.add_to(out, addresses, now, engine_, true);
     out = with_addresses(std::move(out), addresses);
     (void)resolve_full_nat(out, host_.facts().full_nat, host_.facts().late.own_addresses);
     return out;
@@ -76,11 +78,8 @@ std::optional<model::Config> RunningConfig::preview(const model::Config& config,
 void RunningConfig::resolve(Time now, model::Config config, bool is_reload) {
     Resolution next;
     next.additions = add_servers(config, added_);
+    former_addresses_.add_to(config, names_.known(), now, engine_, is_reload);
     config = with_addresses(std::move(config), names_.known(), &next.name_conflicts);
-    if (is_reload)  // it does what its plan has said
-        former_addresses_ = {};
-    else
-        former_addresses_.add_to(config, now, engine_);
     next.full_nat = resolve_full_nat(config, host_.facts().full_nat, host_.facts().late.own_addresses);
     if (!engine_.overrides().empty())
         orders_.before_configure(reloads() == 0 ? handoff_->services : engine_.known_services());
@@ -179,7 +178,10 @@ void RunningConfig::record() {
             handoff_.set(&Handoff::services,
                          needs_services ? engine_.known_services() : std::vector<engine::KnownService>());
     }
-    if (has_other_servers) handoff_.set(&Handoff::hosts, names_.known());
+    if (has_other_servers) {
+        handoff_.set(&Handoff::hosts, names_.known());
+        handoff_.set(&Handoff::former_addresses, former_addresses_.all());
+    }
     // Not at every start of a slow start: that would cost a verdict the whole text of the handoff.
     if (has_other_servers || out_.desired().phase == Phase::stopping) handoff_.set(&Handoff::timers, engine_.timers());
 }

@@ -2,7 +2,7 @@
 //
 // The configuration in force. Only this part configures the engine. Pure. Owner: the director.
 //
-//   written ─► added servers ─► addresses of host names ─► former addresses ─► full NAT ─► the engine's copy
+//   written ─► added servers ─► former addresses ─► addresses of host names ─► full NAT ─► the engine's copy
 //
 // It resolves the written configuration again whenever one of these sources has changed.
 #pragma once
@@ -39,7 +39,7 @@ public:
     // Takes the configuration and the files out of `candidate`.
     void commit(Time now, ConfigLoaded& candidate, const LookupAnswers& answers);
     // The copy that the engine would get for `config`. Absent: `config` itself.
-    [[nodiscard]] std::optional<model::Config> preview(const model::Config& config,
+    [[nodiscard]] std::optional<model::Config> preview(Time now, const model::Config& config,
                                                        const model::HostAddresses& addresses) const;
 
     void on_resolved(Time now, const model::HostKey& key, const runner::CommandEnd& answer);
@@ -90,7 +90,7 @@ private:
     std::optional<model::Config> written_;  // only if the engine's copy differs
     Versioned<Resolution> resolution_;
     HostNames names_{handoff_->hosts};
-    FormerAddresses former_addresses_;
+    FormerAddresses former_addresses_{handoff_->former_addresses, handoff_->hosts};
     std::vector<cluster::Item<AddedServer>> added_;
     Versioned<std::vector<AddedServer>> added_values_;  // an item can be written again with the same value
     ServerOrders orders_{cluster_.replica(), engine_, out_.changes()};

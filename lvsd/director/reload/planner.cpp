@@ -121,7 +121,7 @@ void Planner::make_plan(Time now, Reload& reload, const Observed& observed, std:
             addresses.insert_or_assign(key, std::move(records));
         if (!addresses.contains(key)) facts.unresolved.push_back(key.name);
     }
-    const auto resolved = config_.preview(reload.next(config_), addresses);
+    const auto resolved = config_.preview(now, reload.next(config_), addresses);
     const auto& next = resolved ? *resolved : reload.next(config_);
     facts.self_check_error = self_check_error_after(now, reload, next, observed, true);
     reload.self_check_error =

@@ -154,9 +154,11 @@ struct NewAddress : testing::TestWithParam<const char*> {
             }
         return out;
     }
-    Rig rig{
-        std::string("[virtual_service.s]\naddress = '192.0.2.1:80'\nresolve = 'follow'\ncheck = 'tcp'\n") + GetParam(),
-        false};
+    static std::string file(const std::string& name = "s") {
+        return "[virtual_service." + name + "]\naddress = '192.0.2.1:80'\nresolve = 'follow'\ncheck = 'tcp'\n" +
+               GetParam();
+    }
+    Rig rig{file(), false};
 };
 INSTANTIATE_TEST_SUITE_P(Planes, NewAddress,
                          testing::Values("routes = [{ servers = ['app:80'] }]", "servers = ['app:80']",
@@ -174,6 +176,32 @@ TEST_P(NewAddress, IsUpBeforeTheFormerOneLeaves) {
 TEST_P(NewAddress, IsAwaitedOnlyForTheDrainTimeout) {
     rig.wait(61s);
     EXPECT_EQ(serving(), "");
+}
+
+TEST_P(NewAddress, IsAwaitedAcrossReloadsUntilTheFirstDeadline) {
+    say("10.0.0.2", false);
+    rig.wait(30s);
+    EXPECT_FALSE(rig.plan(file()).text.contains("10.0.0.1"));
+    rig.apply(file("renamed") + "\nupper_threshold = 7");
+    EXPECT_EQ(serving(), "10.0.0.1");
+    EXPECT_EQ(rig.desired().config->services.at(0).servers.at(1).upper_threshold, 7U);
+    rig.wait(31s);
+    EXPECT_EQ(serving(), "");
+}
+
+TEST_P(NewAddress, IsAwaitedAcrossARestartUntilTheFirstDeadline) {
+    rig.wait(30s);
+    Rig next(file(), false, &rig);
+    next.wait(20s);
+    EXPECT_EQ(to_string(next.desired().config->services.at(0).servers.at(1).address), "10.0.0.1:80");
+    next.wait(11s);
+    EXPECT_EQ(next.desired().config->services.at(0).servers.size(), 1U);
+}
+
+TEST_P(NewAddress, LeavesNoFormerOneOfARemovedName) {
+    auto text = file();
+    rig.apply(text.replace(text.find("app"), 3, "other"));
+    EXPECT_FALSE(serving().contains("10.0.0.1"));
 }
 
 TEST_P(NewAddress, LeavesNoFormerOneThatHasFailed) {

@@ -18,8 +18,15 @@ inline config::Loaded parsed(const std::string& text) {
 
 class Rig {
 public:
-    explicit Rig(const std::string& text, bool runs_checks = true)
-        : director(now, {.config_path = "lvsd.toml", .config = {.loaded = parsed(text)}}), runs_checks_(runs_checks) {
+    // With `former`, it is the next lvsd after a crash of that one.
+    explicit Rig(const std::string& text, bool runs_checks = true, const Rig* former = nullptr)
+        : now(former != nullptr ? former->now : Time(std::chrono::hours(1))),
+          director(now, {.config_path = "lvsd.toml",
+                         .config = {.loaded = parsed(text)},
+                         .former = former != nullptr ? parse_handoff(print_handoff(*former->desired().handoff, {}), {})
+                                                     : Recovered{}}),
+          runs_checks_(runs_checks) {
+        if (former != nullptr) looked_up = former->looked_up;
         wait({});
     }
 
@@ -52,7 +59,7 @@ public:
 
     [[nodiscard]] const Desired& desired() const { return director.desired(); }
 
-    Time now = Time(std::chrono::hours(1));
+    Time now;
     Director director;
     std::vector<std::string> warnings;
     ipvs::Table foreign;  // the entries of other programs

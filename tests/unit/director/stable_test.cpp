@@ -193,6 +193,16 @@ TEST(Stable, TheHandoff) {
     EXPECT_TRUE(read.handoff == handoff);
 }
 
+TEST(Stable, AFormerAddressInTheHandoff) {
+    const director::Machine machine{"boot", 0};
+    Handoff handoff;
+    handoff.former_addresses = {
+        {"web", "_http._tcp.example", 1, kEnd, "host", Weight::of(2), 3, true, Time(4s), {{kEnd.address, 5}}}};
+    const auto text = recorded("handoff-former-address", print_handoff(handoff, machine));
+    EXPECT_TRUE(parse_handoff(text, machine).handoff == handoff);
+    EXPECT_TRUE(parse_handoff(text, {"next boot", 0}).handoff.former_addresses.empty());
+}
+
 TEST(Stable, TheStoreOfTheCluster) {
     const cluster::Store store{
         Time(9s), some_set(), {{some_revision(), Time(1s), cluster::make_blob("files")}}, {1, 2, 3}, {4, 5, true}};
