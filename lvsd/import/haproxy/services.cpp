@@ -3,7 +3,9 @@
 // Makes the virtual services: one for each `bind` of a frontend, unless several differ only in their addresses.
 #include <fmt/format.h>
 
+#include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "lvsd/import/formats.hpp"
@@ -29,6 +31,11 @@ std::optional<Duration> timeout_of(const Proxy& proxy, std::initializer_list<con
 
 Duration within_limits(std::optional<Duration> time) {
     return std::clamp<Duration>(time.value_or(days(1)), seconds(1), days(1));
+}
+
+// 0 is no limit.
+std::uint32_t higher_limit(std::uint32_t a, std::uint32_t b) {
+    return a == 0 || b == 0 ? 0 : std::max(a, b);
 }
 
 // The value that all items have.
@@ -244,6 +251,9 @@ private:
         auto& name = groups_[{&backend, port}];
         if (name.empty()) name = file_.draft.name("server_group", backend.name);
         model::ServerGroup out{name};
+        if (std::ranges::any_of(backend.servers, [](const Server& each) { return each.server.upper_threshold != 0; }))
+            out.queue_timeout =
+                within_limits(timeout_of(backend, {"queue", "connect"}).value_or(model::ProxySettings{}.queue_timeout));
         if (backend.sticks_to_client)
             out.persistence = std::chrono::ceil<seconds>(std::clamp<Duration>(
                 backend.table.expire == Duration{} ? days(31) : backend.table.expire, seconds(1), days(31)));
@@ -306,9 +316,7 @@ private:
                         "another backend has this server, too; in lvsd it has one weight, tier, limit and cookie");
         if (server.weight == Weight::of(0) && known.weight != server.weight)
             scope_.unsafe(source.source->place, "this server got no requests from this backend, and now gets them");
-        if (known.upper_threshold != 0)
-            known.upper_threshold =
-                server.upper_threshold == 0 ? 0 : std::max(known.upper_threshold, server.upper_threshold);
+        known.upper_threshold = higher_limit(known.upper_threshold, server.upper_threshold);
     }
 
     void settle_checks() {
@@ -373,7 +381,54 @@ private:
     std::set<std::string> route_names_;
 };
 
-// A backend with one user needs no [server_group], unless its persistence must not reach the other pools of the service.
+// A service has one limit for a server, the highest of its backends. The users of a group count together, so one with a
+// lower limit would starve.
+void align_limits(std::span<model::VirtualService> services, Draft& draft) {
+    using Use = std::pair<const model::VirtualService*, model::RealServer*>;
+    std::map<std::tuple<std::string, std::string, Endpoint>, std::vector<Use>> uses;  // by group and server
+    for (auto& service : services) {
+        std::map<std::pair<std::string, Endpoint>, model::RealServer*> servers;
+        for (auto& server : service.servers) {
+            servers[{server.host, server.address}] = &server;
+            if (!service.group.name.empty())
+                uses[{service.group.name, server.host, server.address}].emplace_back(&service, &server);
+        }
+        for (const auto& pool : service.pools)
+            for (const auto& each : pool.servers)
+                uses[{pool.group.name, each.host, each.endpoint()}].emplace_back(
+                    &service, servers.at({each.host, each.endpoint()}));
+    }
+    for (bool has_changed = true; std::exchange(has_changed, false);)
+        for (const auto& [key, users] : uses) {
+            auto limit = users.front().second->upper_threshold;
+            for (const auto& [service, server] : users)
+                limit = higher_limit(limit, server->upper_threshold);
+            for (const auto& [service, server] : users) {
+                const auto own = std::exchange(server->upper_threshold, limit);
+                if (own == limit) continue;
+                has_changed = true;
+                draft.warn({}, {"virtual_service." + service->name, ""},
+                           fmt::format("server {} of backend {} had `maxconn {}`; another backend has it, too, and in "
+                                       "lvsd the higher limit counts for both",
+                                       server->name, std::get<0>(key), own));
+            }
+        }
+}
+
+// A group needs no `queue_timeout` if all its services have the same one.
+void inline_queue_timeouts(std::span<model::VirtualService> services) {
+    std::set<std::string> differing;
+    for (const auto& service : services)
+        for (const auto& pool : service.pools)
+            if (pool.group.queue_timeout != service.proxy.queue_timeout) differing.insert(pool.group.name);
+    for (auto& service : services) {
+        if (!differing.contains(service.group.name)) service.group.queue_timeout.reset();
+        for (auto& pool : service.pools)
+            if (!differing.contains(pool.group.name)) pool.group.queue_timeout.reset();
+    }
+}
+
+// A backend with one user needs no [server_group], unless its settings must not reach the other pools of the service.
 void inline_groups(std::span<model::VirtualService> services) {
     std::map<std::string, int> users;
     for (const auto& service : services) {
@@ -385,6 +440,7 @@ void inline_groups(std::span<model::VirtualService> services) {
         if (users[service.group.name] == 1) service.group = {};
         for (auto& pool : service.pools) {
             if (users[pool.group.name] != 1 || (pool.group.persistence && service.pools.size() > 1)) continue;
+            if (pool.group.queue_timeout) continue;
             service.persistence = pool.group.persistence;
             pool.group = {};
         }
@@ -460,8 +516,11 @@ std::vector<Statement> import_haproxy(const SourceFile& source, const Options& o
                 draft.config.services.push_back(*std::move(service));
         }
     }
-    haproxy::inline_groups(std::span(draft.config.services).subspan(earlier));
-    haproxy::import_mail(file, std::span(draft.config.services).subspan(earlier));
+    const auto services = std::span(draft.config.services).subspan(earlier);
+    haproxy::align_limits(services, draft);
+    haproxy::inline_queue_timeouts(services);
+    haproxy::inline_groups(services);
+    haproxy::import_mail(file, services);
     return statements;
 }
 

@@ -186,5 +186,25 @@ TEST(Haproxy, WithKeepalivedTheTrackerOfItsProcessGoes) {
                 testing::HasSubstr("process = \"haproxy\""));
 }
 
+TEST(Haproxy, ASharedBackendHasOneLimit) {
+    const auto imported = from_haproxy(
+        "use_backend admin if { path /a }\nuse_backend app if { path /b }\n"
+        "frontend g\n bind :81\n default_backend app\n"
+        "backend app\n server s 10.0.0.3:80 maxconn 2\nbackend admin\n server s 10.0.0.3:80 maxconn 10");
+    EXPECT_FALSE(imported.toml.contains("servers = []")) << imported.toml;
+    EXPECT_FALSE(imported.toml.contains("upper_threshold = 2")) << imported.toml;
+    EXPECT_THAT(warnings_of(imported), testing::HasSubstr("server s of backend app had `maxconn 2`"));
+}
+
+TEST(Haproxy, ABackendKeepsItsQueueTimeout) {
+    const auto imported = from_haproxy(
+        "use_backend x if { path /x }\nuse_backend y if { path /y }\n"
+        "backend x\n timeout queue 20s\n server s 10.0.0.3:80 maxconn 2\n"
+        "backend y\n timeout queue 1s\n server s 10.0.0.4:80 maxconn 2");
+    EXPECT_THAT(imported.toml, testing::HasSubstr("[server_group.y]\nqueue_timeout = \"1s\""));
+    EXPECT_THAT(imported.toml, testing::HasSubstr("queue_timeout = \"20s\""));
+    EXPECT_EQ(warnings_of(imported), "");
+}
+
 }  // namespace
 }  // namespace lvs::import_from
