@@ -19,7 +19,18 @@ public:
     ServiceBuilder(std::span<const KindSpec> kinds, const ReadFile& read_file, ServerGroups groups, Report& report)
         : groups_(std::move(groups)), files_(read_file), checks_(kinds, files_, report), report_(report) {}
 
+    // Only a service that has been read shows its data plane, and so the defaults that apply to it.
     ServiceDraft build(const std::string& name, const Value& value) {
+        auto out = read_service(name, value);
+        if (auto table = without_foreign_defaults(out)) {
+            out = read_service(name, *table);
+            out.table = std::move(table);
+        }
+        return out;
+    }
+
+private:
+    ServiceDraft read_service(const std::string& name, const Value& value) {
         where_ = fmt::format("[virtual_service.{}]", name);
         ServiceDraft out;
         out.service.name = name;
@@ -42,7 +53,6 @@ public:
         return out;
     }
 
-private:
     static DataPlane plane_of(const ServiceDraft& draft) {
         if (draft.fields.given("routes") && draft.routes.empty()) return HttpPlane{};  // they could not be read
         const auto is_other = [&draft](const ServerDraft& each) {
@@ -307,6 +317,20 @@ private:
     std::string where_;
 };
 
+// Finds the errors in checks that no service has taken from its group.
+void read_group_checks(const Value& root, std::span<const KindSpec> kinds, const ReadFile& read_file, Report& report) {
+    const auto* section = find(std::get<Table>(root.data), "server_group");
+    const auto* groups = section != nullptr ? std::get_if<Table>(&section->value.data) : nullptr;
+    if (groups == nullptr) return;
+    NamedFiles files(read_file);
+    CheckBuilder checks(kinds, files, report);
+    for (const auto& each : *groups) {
+        Fields fields;
+        fields.table = std::get_if<Table>(&each.value.data);
+        (void)checks.read(fields, fmt::format("[server_group.{}]", each.key));
+    }
+}
+
 // ---- routers and the whole --------------------------------------------------------------------------------
 
 // settle_section() checks the rules that the rows of a section cannot express. These sections have none.
@@ -406,6 +430,7 @@ Draft build(const Value& root, std::span<const KindSpec> kinds, const ReadFile& 
             build_singleton(entry, out.config, report);
         }
     }
+    read_group_checks(root, kinds, read_file, report);
     return out;
 }
 

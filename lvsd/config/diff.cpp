@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include <fmt/core.h>
 
+#include <map>
 #include <unordered_map>
 
 #include "lvsd/config/value.hpp"
@@ -133,6 +134,20 @@ void compare_files(std::vector<KeyChange>& out, const VirtualService& before, co
     }
 }
 
+// The servers lose the checks that their routes list.
+VirtualService without_repeated_checks(VirtualService service) {
+    std::map<ServerReference, const Pool*> pools;
+    for (const auto& pool : service.pools)
+        for (const auto& each : pool.servers)
+            pools.emplace(ServerReference(each.host, each.endpoint()), &pool);
+    for (auto& server : service.servers) {
+        const auto found = pools.find({server.host, server.address});
+        if (found != pools.end() && found->second->checks == server.checks) server.checks.clear();
+    }
+    if (service.added_servers == inherited_from(service)) service.added_servers.reset();
+    return service;
+}
+
 }  // namespace
 
 std::vector<KeyChange> changed_keys(const VirtualRouter* before, const VirtualRouter& after,
@@ -141,8 +156,9 @@ std::vector<KeyChange> changed_keys(const VirtualRouter* before, const VirtualRo
 }
 std::vector<KeyChange> changed_keys(const VirtualService* before, const VirtualService& after,
                                     std::span<const KindSpec> kinds, Audience reader) {
+    if (before == nullptr) return compare_flat(before, without_repeated_checks(after), kinds, reader);
     auto out = compare_flat(before, after, kinds, reader);
-    if (before != nullptr) compare_files(out, *before, after);
+    compare_files(out, *before, after);
     return out;
 }
 std::vector<KeyChange> changed_keys(const Config& before, const Config& after, Audience reader) {

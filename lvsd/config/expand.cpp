@@ -31,7 +31,7 @@ void merge(Table& table, const Value* from) {
     if (entries == nullptr) return;
     const auto own = table;
     for (const auto& entry : *entries)
-        if (!excludes(own, entry.key)) table.push_back(entry);
+        if (!excludes(own, entry.key)) table.push_back({entry.key, entry.place, entry.value, true});
 }
 
 class Expander {

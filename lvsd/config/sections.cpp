@@ -8,6 +8,10 @@
 namespace lvs::config {
 namespace {
 
+constexpr std::string_view kServiceDefaultsDoc =
+    "Defaults for every service in this file. A key of the service itself counts first. A service skips a key "
+    "that does not apply to its kind. If that key restricts clients or turns on TLS, it is an error instead.";
+
 constexpr std::string_view kGroupDoc =
     "A named pool of servers. Routes use it in `group`, and services in `groups`. In lvsd-proxy, the "
     "`upper_threshold` of its servers holds for all of them together, except for a service with several "
@@ -119,9 +123,7 @@ std::span<const Section> sections() {
                 "Defaults for servers that name this template in `template`. A key of the server itself counts first.",
                 template_keys(), "server"},
         Section{"server_group.NAME", kGroupDoc, group_keys()},
-        Section{"service_defaults",
-                "Defaults for every service in this file. A key of the service itself counts first.",
-                model::service_members().keys(), "virtual_service.NAME"},
+        Section{"service_defaults", kServiceDefaultsDoc, model::service_members().keys(), "virtual_service.NAME"},
         Section{"server_defaults",
                 "Defaults for every server in this file. A key of the server itself or of its template counts first.",
                 template_keys(), "server"},

@@ -13,6 +13,26 @@
 namespace lvs::config {
 namespace {
 
+// Without one of these, a service would admit more or encrypt less than the file says. So no service skips them.
+constexpr std::string_view kProtections[] = {"allow",
+                                             "deny",
+                                             "certificates",
+                                             "acme",
+                                             "client_ca",
+                                             "client_certificate",
+                                             "require_client_certificate",
+                                             "proxy_protocol_from",
+                                             "rate_limit",
+                                             "rate_limit_by",
+                                             "max_client_connections",
+                                             "max_body",
+                                             "server_tls"};
+
+bool may_skip(const GivenKey& key) {
+    if (key.name == "groups") return false;  // expand() has already copied its servers and keys
+    return key.is_inherited && std::ranges::count(kProtections, key.name) == 0;
+}
+
 // Ends a clause such as "`tunnel` has no effect".
 struct PlanePhrase {
     std::string operator()(const IpvsPlane& /*plane*/) const { return "in IPVS"; }
@@ -47,7 +67,13 @@ std::string misplaced_key(const GivenKey& key, const DataPlane& plane) {
 void check_scopes(const std::vector<GivenKey>& keys, const VirtualService& service, Report& report) {
     for (const auto& key : keys) {
         if (key.scope->includes(service)) continue;
-        if (key.scope->is_strict)
+        // A fallback is not what the file has asked for, so there a default gets its warning, too.
+        if (!key.scope->is_strict && may_skip(key) && fallback_of(service.plane) == Fallback::none) continue;
+        if (key.scope->is_strict && key.is_inherited)
+            report.add(key.place, fmt::format("[virtual_service.{}] inherits `{}`, which does not work {}; move it "
+                                              "into the services that need it",
+                                              service.name, key.name, std::visit(PlanePhrase{}, service.plane)));
+        else if (key.scope->is_strict)
             report.add(key.place, misplaced_key(key, service.plane));
         else if (!report.has_error_at(key.place))
             report.warn(key.place, misplaced_key(key, service.plane));
@@ -102,6 +128,11 @@ public:
     void operator()(const HttpPlane& /*plane*/) { check_routes(); }
 
 private:
+    [[nodiscard]] bool is_inherited(std::string_view key) const {
+        const auto* entry = find(*draft_.fields.table, key);
+        return entry != nullptr && entry->is_inherited;
+    }
+
     void check_tunnels() {
         const std::string message =
             "the keys of a tunnel have no effect without `forward = \"tun\"`; add that, or remove them";
@@ -151,7 +182,11 @@ private:
         const auto place = draft_.fields.place_of("scheduler");
         const auto name = in_quotes(draft_.service.scheduler);
         const auto known = listed(kProxySchedulers, '"');
-        if (is_strict)
+        if (is_strict && is_inherited("scheduler"))
+            report_.add(place, fmt::format("[virtual_service.{}] inherits `scheduler` {}, which does not work {}; give "
+                                           "that service its own `scheduler`, one of {}",
+                                           draft_.service.name, name, here_, known));
+        else if (is_strict)
             report_.add(place, fmt::format("`scheduler` is {}, expected one of {} {}", name, known, here_));
         else
             report_.warn(place, fmt::format("`scheduler` {} acts as \"wlc\" {}; choose one of {}", name, here_, known));
@@ -216,7 +251,7 @@ private:
         const auto& service = draft_.service;
         const auto place = draft_.fields.place_of("certificates");
         for (const auto key : {"tls_min_version", "ciphers"})
-            if (draft_.fields.given(key) && !service.ends_tls())
+            if (draft_.fields.given(key) && !is_inherited(key) && !service.ends_tls())
                 report_.warn(draft_.fields.place_of(key),
                              fmt::format("`{}` has no effect without `certificates` or `acme`; remove it", key));
         if (draft_.fields.given("client_ca") && !service.ends_tls())
@@ -263,7 +298,17 @@ std::vector<GivenKey> plane_keys(const Members& members, const Fields& fields) {
         const auto* row = members.find(entry.key);
         if (row == nullptr) continue;
         const auto& scope = members.access(*row).scope;
-        if (scope.planes != Planes::any) out.push_back({row->key, &scope, entry.value.place});
+        if (scope.planes != Planes::any) out.push_back({row->key, &scope, entry.value.place, entry.is_inherited});
+    }
+    return out;
+}
+
+std::shared_ptr<const Value> without_foreign_defaults(const ServiceDraft& draft) {
+    std::shared_ptr<Value> out;
+    for (const auto& key : plane_keys(model::service_members(), draft.fields)) {
+        if (!key.scope->is_strict || !may_skip(key) || key.scope->includes(draft.service)) continue;
+        if (!out) out = std::make_shared<Value>(Value{draft.fields.place, *draft.fields.table});
+        std::erase_if(std::get<Table>(out->data), [&key](const Entry& each) { return each.key == key.name; });
     }
     return out;
 }

@@ -46,6 +46,7 @@ struct Entry {
     std::string key;
     Place place;
     Value value;
+    bool is_inherited = false;  // expand() has copied it from defaults or from a template
 };
 
 // Linear search. For tables with many entries, such as all services, use a loop over them.
@@ -243,6 +244,7 @@ struct GivenKey {
     std::string_view name;
     const KeyScope* scope = nullptr;
     Place place;
+    bool is_inherited = false;
 };
 // The keys of this table that apply only to some data planes.
 [[nodiscard]] std::vector<GivenKey> plane_keys(const Members& members, const Fields& fields);
@@ -259,6 +261,7 @@ using ServerReference = std::pair<std::string, Endpoint>;  // the host name and 
 struct ServiceDraft {
     VirtualService service;  // without servers
     Fields fields;
+    std::shared_ptr<const Value> table;  // `fields` point here if some defaults were skipped
     bool match_known = false;
     std::vector<CheckDraft> checks;  // for servers without their own
     std::vector<Fields> routes;      // parallel to service.routes
@@ -301,6 +304,8 @@ void validate_routers(const Draft& draft, Report& report);
 // validate_via.cpp
 void validate_via(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
 // validate_plane.cpp
+// The table of the service without the defaults that its data plane would refuse. Null: there are none.
+[[nodiscard]] std::shared_ptr<const Value> without_foreign_defaults(const ServiceDraft& draft);
 void validate_key_scopes(const ServiceDraft& draft, Report& report);  // call it after all other rules
 void validate_plane(const ServiceDraft& draft, Report& report);
 // validate_route.cpp

@@ -175,5 +175,49 @@ TEST_F(Files, AnIncludeWithoutWildcardsMustBeThere) {
     EXPECT_THAT(errors(load_main()), ElementsAre(HasSubstr("main.toml:1:11: ")));
 }
 
+const std::string kHttpAndSni = R"(
+[virtual_service]
+a = { address = "192.0.2.1:80", routes = [{ servers = ["10.0.0.1:80"] }] }
+b = { address = "192.0.2.1:443", routes = [{ sni = "*", servers = ["10.0.0.1:443"] }] })";
+
+TEST(ServiceDefaults, AreSkippedWhereTheyDoNotApply) {
+    for (const std::string key :
+         {"idle_timeout = '2m'", "tls_min_version = '1.3'", "forwarded = true", "max_header_size = 32000"}) {
+        const auto text = "service_defaults." + key + kHttpAndSni;
+        EXPECT_FALSE(valid(text).services.at(0) == valid(kHttpAndSni).services.at(0)) << key;
+        EXPECT_TRUE(valid(text).services.at(1) == valid(kHttpAndSni).services.at(1)) << key;
+        EXPECT_TRUE(parse(text, "f", test::kKinds).warnings.empty()) << key;
+    }
+}
+
+TEST(ServiceDefaults, NameTheServiceThatCannotSkipThem) {
+    for (const std::string key : {"require_client_certificate = true", "max_body = 9", "server_tls = true"})
+        EXPECT_THAT(errors(parse("service_defaults." + key + kHttpAndSni, "f", test::kKinds)),
+                    testing::Contains(HasSubstr("[virtual_service.b] inherits")));
+    const auto* fallback =
+        "service_defaults.scheduler = 'sed'\n[virtual_service.f]\naddress = '[2001:db8::1]:80'\n"
+        "forward = 'fullnat'\nservers = ['10.0.0.1:80']";
+    EXPECT_THAT(errors(parse(fallback, "f", test::kKinds)),
+                ElementsAre(HasSubstr("[virtual_service.f] inherits `scheduler`")));
+}
+
+TEST(GroupCheck, IsReportedOnceWithOrWithoutAUser) {
+    for (const std::string check : {"'htpp'", "{ kind = 'tcp', prot = 1 }"})
+        for (const auto* user : {"", "virtual_service.s = { address = '192.0.2.1:80', groups = ['g'] }"}) {
+            const auto text = "server_group.g = { servers = ['10.0.0.1:80'], check = " + check + " }\n" + user;
+            EXPECT_THAT(errors(parse(text, "f", test::kKinds)), testing::SizeIs(1)) << text;
+        }
+}
+
+TEST(GroupCheck, IsListedOnceForANewService) {
+    const auto config = valid(
+        "server_group.g = { servers = ['10.0.0.1:80'], check = 'tcp' }\n"
+        "virtual_service.s = { address = '192.0.2.1:80', routes = [{ group = 'g' }] }");
+    std::vector<std::string> parts;
+    for (const auto& change : changed_keys(nullptr, config.services.at(0), test::kKinds, Audience::admins))
+        parts.push_back(change.part);
+    EXPECT_THAT(parts, ElementsAre("", "check of route *", "group g", "route *", "server 10.0.0.1:80"));
+}
+
 }  // namespace
 }  // namespace lvs::config
