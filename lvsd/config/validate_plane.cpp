@@ -13,24 +13,8 @@
 namespace lvs::config {
 namespace {
 
-// Without one of these, a service would admit more or encrypt less than the file says. So no service skips them.
-constexpr std::string_view kProtections[] = {"allow",
-                                             "deny",
-                                             "certificates",
-                                             "acme",
-                                             "client_ca",
-                                             "client_certificate",
-                                             "require_client_certificate",
-                                             "proxy_protocol_from",
-                                             "rate_limit",
-                                             "rate_limit_by",
-                                             "max_client_connections",
-                                             "max_body",
-                                             "server_tls"};
-
 bool may_skip(const GivenKey& key) {
-    if (key.name == "groups") return false;  // expand() has already copied its servers and keys
-    return key.is_inherited && std::ranges::count(kProtections, key.name) == 0;
+    return key.is_inherited && key.scope->is_skippable;
 }
 
 // Ends a clause such as "`tunnel` has no effect".

@@ -26,6 +26,7 @@ struct KeyScope {
     Condition also = nullptr;  // the key also applies to these services of other planes
     Needs needs = Needs::nothing;
     bool blocks_late_binding = false;  // for a key of a service, unless it has its default
+    bool is_skippable = true;          // services of other planes ignore it in [service_defaults]
     std::string_view advice{};         // for a file that has the key elsewhere
 
     [[nodiscard]] bool includes(const VirtualService& service) const {
@@ -45,6 +46,12 @@ struct KeyScope {
     [[nodiscard]] constexpr KeyScope no_late_binding() const {
         auto out = *this;
         out.blocks_late_binding = true;
+        return out;
+    }
+    // For a key without which a service would admit more or encrypt less than the file says.
+    [[nodiscard]] constexpr KeyScope never_skipped() const {
+        auto out = *this;
+        out.is_skippable = false;
         return out;
     }
     [[nodiscard]] constexpr KeyScope hint(std::string_view text) const {

@@ -379,8 +379,8 @@ constexpr std::array kService{
              .example =
                  R"([{ host = "www.example.org", path = "/api/", servers = ["10.0.0.21:8080"] }, { servers = ["10.0.0.22:8080"] }])",
              .items = "http_route"})),
-    KeyRow(only_on(Planes::layer4).hint("a route without `host` can have these servers"), Audience::everybody,
-           Impact::visible,
+    KeyRow(only_on(Planes::layer4).never_skipped().hint("a route without `host` can have these servers"),
+           Audience::everybody, Impact::visible,
            plain_key({.key = "groups",
                       .type = ValueType::strings,
                       .min = 0,

@@ -20,7 +20,7 @@ bool is_fallback(const VirtualService& service) {
 
 constexpr std::array kProxy{
     KeyRow(
-        only_on(Planes::tcp | Planes::http).no_late_binding(), Audience::everybody, Impact::visible,
+        only_on(Planes::tcp | Planes::http).never_skipped().no_late_binding(), Audience::everybody, Impact::visible,
         brief(member<&VirtualService::certificates>(
             {.key = "certificates",
              .min = 1,
@@ -34,7 +34,7 @@ constexpr std::array kProxy{
                  "again when it changes. In a cluster with a key, one director with the file is enough. A reload fails "
                  "if the service would lose its last usable certificate, or is new and has none.",
              .example = R"(["/etc/lvsd/tls/*.pem"])"}))),
-    KeyRow(only_on(Planes::http).no_late_binding(), Audience::everybody, Impact::visible,
+    KeyRow(only_on(Planes::http).never_skipped().no_late_binding(), Audience::everybody, Impact::visible,
            brief(member<&VirtualService::acme>(
                {.key = "acme",
                 .doc = "Only with `routes`: clients speak TLS to lvsd-proxy, and lvsd gets and renews a certificate "
@@ -56,14 +56,14 @@ constexpr std::array kProxy{
                        "The client gets the first one that it supports. The default has only ciphers with forward "
                        "secrecy and authenticated encryption, as TLS 1.3 always has.",
                 .example = R"("ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AES")"}))),
-    KeyRow(only_on(Planes::tcp | Planes::http), Audience::everybody, Impact::visible,
+    KeyRow(only_on(Planes::tcp | Planes::http).never_skipped(), Audience::everybody, Impact::visible,
            brief(member<&VirtualService::tls, &TlsSettings::client_ca>(
                {.key = "client_ca",
                 .doc = "Only with `certificates` or `acme`: clients need a certificate from an authority in this PEM "
                        "file. If the file also has revocation lists, the issuer of the certificate needs a valid one. "
                        "lvsd reads the file at each reload.",
                 .example = R"("/etc/lvsd/clients-ca.pem")"}))),
-    KeyRow(only_on(Planes::tcp | Planes::http), Audience::everybody, Impact::visible,
+    KeyRow(only_on(Planes::tcp | Planes::http).never_skipped(), Audience::everybody, Impact::visible,
            brief(member<&VirtualService::tls, &TlsSettings::client_certificate>(
                {.key = "client_certificate",
                 .doc = "Only with `client_ca`. With `optional`, a client may send no certificate, but still no invalid "
@@ -104,7 +104,7 @@ constexpr std::array kProxy{
                     "begins with the client's address, in this version of the PROXY protocol. The servers must expect "
                     "it. With full NAT, lvsd-proxy then serves the service, unless it has `proxy_protocol_in_kernel`.",
              .example = R"("v2")"})),
-    KeyRow(only_on(Planes::proxy).no_late_binding(), Audience::everybody, Impact::visible,
+    KeyRow(only_on(Planes::proxy).never_skipped().no_late_binding(), Audience::everybody, Impact::visible,
            of_proxy<&ProxySettings::proxy_protocol_from>(
                {.key = "proxy_protocol_from",
                 .min = 1,
@@ -141,7 +141,7 @@ constexpr std::array kProxy{
                 .doc = "Only with `routes`: repeated slashes in a path become one. Turn it off for servers whose paths "
                        "contain URLs or the keys of objects. The rules of the route for the merged path still apply.",
                 .example = "false"})),
-    KeyRow(only_on(Planes::proxy).no_late_binding(), Audience::everybody, Impact::visible,
+    KeyRow(only_on(Planes::proxy).never_skipped().no_late_binding(), Audience::everybody, Impact::visible,
            of_proxy<&ProxySettings::max_client_connections>(
                {.key = "max_client_connections",
                 .min = 0,

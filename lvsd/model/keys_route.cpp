@@ -207,7 +207,7 @@ constexpr std::array kSettingRows{
                     "or 408 if its request is not complete.",
              .example = R"("10m")"}))),
     KeyRow(
-        only_on(Planes::http).needing(Needs::servers), Audience::everybody, Impact::visible,
+        only_on(Planes::http).never_skipped().needing(Needs::servers), Audience::everybody, Impact::visible,
         brief(member<To..., &RouteSettings::max_body>(
             {.key = "max_body",
              .min = 0,
@@ -223,7 +223,8 @@ constexpr std::array kSettingRows{
                 .doc = "The part of a request that the schedulers `sh` and `mh` hash in a route: `client`, `path`, "
                        "`header NAME`, `cookie NAME` or `query NAME`. For a request without it, the client counts.",
                 .example = R"("cookie session")"}))),
-    KeyRow(only_on(Planes::tcp | Planes::http).needing(Needs::servers), Audience::everybody, Impact::visible,
+    KeyRow(only_on(Planes::tcp | Planes::http).never_skipped().needing(Needs::servers), Audience::everybody,
+           Impact::visible,
            brief(member<To..., &RouteSettings::tls, &ServerTls::is_on>(
                {.key = "server_tls",
                 .doc = "lvsd-proxy speaks TLS to the servers. Checks have their own keys for that.",
@@ -338,12 +339,12 @@ constexpr std::array kGuardRows{
                {.key = "deny",
                 .doc = "These clients are not served, even if they are in `allow`. It is written like `allow`.",
                 .example = R"(["10.66.0.0/16"])"})))),
-    KeyRow(only_on(Planes::http), Audience::everybody, Impact::visible,
+    KeyRow(only_on(Planes::http).never_skipped(), Audience::everybody, Impact::visible,
            brief(member<To..., &Rules::needs_client_certificate>(
                {.key = "require_client_certificate",
                 .doc = "Only with `client_ca`: a request of a client without a certificate gets status 403.",
                 .example = "true"}))),
-    KeyRow(only_on(Planes::proxy), Audience::everybody, Impact::visible,
+    KeyRow(only_on(Planes::proxy).never_skipped(), Audience::everybody, Impact::visible,
            brief(member<To..., &Rules::rate_limit, &RateLimit::rate>(
                {.key = "rate_limit",
                 .min = 1,
@@ -352,7 +353,7 @@ constexpr std::array kGuardRows{
                        "and do not count. Where lvsd-proxy reads no HTTP, it limits new connections. An IPv6 client is "
                        "a /64. Each director counts for itself. The limits of a service and of its route both apply.",
                 .example = R"("100/10s")"}))),
-    KeyRow(only_on(Planes::http), Audience::everybody, Impact::visible,
+    KeyRow(only_on(Planes::http).never_skipped(), Audience::everybody, Impact::visible,
            brief(member<To..., &Rules::rate_limit, &RateLimit::by>(
                {.key = "rate_limit_by",
                 .min = 1,

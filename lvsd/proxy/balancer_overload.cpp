@@ -179,9 +179,9 @@ void Balancer::serve_queue() {
 // ---- descriptors --------------------------------------------------------------------------------------------
 
 void Balancer::set_service_count(std::size_t count) {
-    const auto most = max_clients_ / 8;
-    minimum_ = count < 2 ? 0 : std::clamp<std::size_t>(most / count, 1, kLargestMinimum);
-    reserved_ = std::min(count * minimum_, most);
+    const auto budget = max_clients_ / 8;
+    minimum_ = count < 2 ? 0 : std::clamp<std::size_t>(budget / count, 1, kLargestMinimum);
+    reserved_ = std::min(count * minimum_, budget);
 }
 
 // For a service that has its minimum already.
