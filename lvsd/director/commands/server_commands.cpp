@@ -13,6 +13,7 @@ namespace lvs::director {
 namespace {
 
 constexpr const char* kNoAddedServer = "expected SERVICE/ADDRESS:PORT, such as web/10.0.0.13:80";
+constexpr const char* kServerInFile = " is in the configuration file; change it there";
 
 std::optional<engine::ServerId> parse_added_server(const std::string& target) {
     const auto slash = target.rfind('/');
@@ -21,10 +22,17 @@ std::optional<engine::ServerId> parse_added_server(const std::string& target) {
     return engine::ServerId{target.substr(0, slash), *address};
 }
 
-bool is_added_as(const model::Config& config, const AddedServer& added, const engine::ServerId& server) {
-    const auto* service = service_of(config, added.target);
-    return added.target.server == server.second &&
-           (service != nullptr ? service->name : added.target.service) == server.first;
+// Returns a predicate for the items that add this server. It refers to both arguments.
+auto added_as(const model::Config& config, const engine::ServerId& server) {
+    return [&config, &server](const cluster::Item<AddedServer>& item) {
+        const auto& target = item.value.target;
+        const auto* service = service_of(config, target);
+        return target.server == server.second && (service != nullptr ? service->name : target.service) == server.first;
+    };
+}
+
+bool file_has_server(const RunningConfig& config, const engine::ServerId& server) {
+    return config.engine().has_server(server) && !config.resolution().additions.servers.contains(server);
 }
 
 }  // namespace
@@ -51,16 +59,13 @@ void ServerCommands::run(Time now, const Call& call, const dbus::AddServer& comm
     const auto parsed = parse_added_server(command.target);
     if (!parsed) return out_.refuse(call.id, ErrorName::invalid_argument, kNoAddedServer);
     const auto& server = *parsed;
-    const auto is_it = [&](const cluster::Item<AddedServer>& item) {
-        return is_added_as(engine_.config(), item.value, server);
-    };
-    const bool is_in_file = engine_.has_server(server) && !config_.resolution().additions.servers.contains(server);
+    const auto is_it = added_as(engine_.config(), server);
+    const bool is_in_file = file_has_server(config_, server);
     const auto is_replaced = [&](const cluster::Item<AddedServer>& item) {
         return is_it(item) && (command.route.empty() || item.value.route == command.route);
     };
     if (is_in_file && command.route.empty())
-        return out_.refuse(call.id, ErrorName::invalid_argument,
-                           command.target + " is in the configuration file; change it there");
+        return out_.refuse(call.id, ErrorName::invalid_argument, command.target + kServerInFile);
     const auto& services = config_.written().services;
     const auto found = std::ranges::find(services, server.first, &model::VirtualService::name);
     if (found == services.end())
@@ -88,14 +93,11 @@ void ServerCommands::run(Time now, const Call& call, const dbus::RemoveServer& c
     const auto parsed = parse_added_server(command.target);
     if (!parsed) return out_.refuse(call.id, ErrorName::invalid_argument, kNoAddedServer);
     const auto& server = *parsed;
-    const auto is_it = [&](const cluster::Item<AddedServer>& item) {
-        return is_added_as(engine_.config(), item.value, server);
-    };
-    const bool is_in_file = engine_.has_server(server) && !config_.resolution().additions.servers.contains(server);
+    const auto is_it = added_as(engine_.config(), server);
+    const bool is_in_file = file_has_server(config_, server);
     const bool was_added = std::ranges::any_of(config_.added(), is_it);
     if (is_in_file && !was_added)
-        return out_.refuse(call.id, ErrorName::invalid_argument,
-                           command.target + " is in the configuration file; change it there");
+        return out_.refuse(call.id, ErrorName::invalid_argument, command.target + kServerInFile);
     if (!was_added) return out_.refuse(call.id, ErrorName::no_such_server, "there is no server " + command.target);
     cluster_.replica().overrides().erase_if<AddedServer>(is_it);
     out_.emit(now, override_event(server, "remove", ""));
