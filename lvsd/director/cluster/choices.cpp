@@ -76,6 +76,23 @@ void Choices::wake_at(Time now, Time time) {
     if (time > now) deadline_ = std::min(time, deadline_.value_or(time));
 }
 
+bool Choices::update_intruder(Time now, Service& service, bool holds, const peers::Choice* other) {
+    const auto other_rank = other != nullptr ? other->rank : peers::Rank::backup;
+    if (service.second_since && now >= *service.second_since + kSettleTime)
+        service.intruder_until = now + kIntruderTime;
+    if (!holds || other_rank == peers::Rank::former_master) service.intruder_until = {};
+    const bool is_second =
+        holds && !service.is_settled && !service.routers.empty() && other_rank == peers::Rank::master;
+    if (is_second) {
+        if (!service.second_since) service.second_since = now;
+        wake_at(now, *service.second_since + kSettleTime);
+    } else {
+        service.second_since.reset();
+        wake_at(now, service.intruder_until);
+    }
+    return now < service.intruder_until;
+}
+
 peers::Rank Choices::update_rank(Time now, Service& service, const engine::ServiceStatus& status, bool holds,
                                  const peers::Choice* other) {
     using enum peers::Rank;
@@ -87,7 +104,7 @@ peers::Rank Choices::update_rank(Time now, Service& service, const engine::Servi
     if (holds && (works || (server != nullptr && takes_out(server->overrides)))) {
         const bool is_confirmed = other != nullptr && other->rank >= former_master && other->server == choice;
         if (!service.serving_since) service.serving_since = now;
-        service.is_settled |= is_confirmed || now >= *service.serving_since + kSettleTime;
+        if (!service.second_since) service.is_settled |= is_confirmed || now >= *service.serving_since + kSettleTime;
         if (service.is_settled) {
             service.served = choice;
             return master;
@@ -125,11 +142,15 @@ void Choices::update(Time now, engine::Engine& engine, const RemoteChoices& remo
         };
         const bool holds = service.routers.empty() ? serves : std::ranges::any_of(service.routers, is_master);
         const auto* other = find_choice(remote, id);
-        const auto rank = update_rank(now, service, status, holds, other);
-        const bool follows = should_follow(now, service, rank, other);
+        const bool is_intruder = update_intruder(now, service, holds, other);
+        const auto rank = update_rank(now, service, status, holds && !is_intruder, other);
+        std::optional<Endpoint> followed;
+        if (should_follow(now, service, rank, other))
+            followed = server_with_id(*status.config, other->server);
+        else if (is_intruder && status.choice)
+            followed = status.choice->server;
         const auto generation = engine.generation();
-        engine.follow(now, service.name, follows ? server_with_id(*status.config, other->server) : std::nullopt, !holds,
-                      out);
+        engine.follow(now, service.name, followed, !holds, out);
         if (engine.generation() != generation) deadline_ = now;  // the rank may be another one now
         if (status.choice) own_.push_back({id, link_id(status.choice->server), rank});
         has_all &= other != nullptr;

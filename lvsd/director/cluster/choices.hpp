@@ -13,6 +13,10 @@
 //
 // So a director that preempts, or that returns from a partition, takes the choice of the director that had the clients. In
 // a cluster without virtual routers, every director that serves holds the address.
+//
+// A backup that is cut off from the adverts takes the address, too. It cannot become `master` while it hears one. After
+// kSettleTime it is an intruder, with the rank `backup`. It stays one for kIntruderTime after the master has fallen silent,
+// because the lvsd there may only restart.
 #pragma once
 
 #include <map>
@@ -27,6 +31,7 @@
 namespace lvs::director {
 
 inline constexpr Duration kSettleTime = std::chrono::seconds(2), kFormerTime = std::chrono::seconds(5);
+inline constexpr Duration kIntruderTime = std::chrono::seconds(10);
 
 struct RemoteChoices {
     bool is_on = false;                          // the cluster link
@@ -53,10 +58,13 @@ private:
         std::vector<std::string> routers;   // one of them holds its address; empty: it needs none
         std::optional<Time> serving_since;  // as the holder of the address
         std::optional<Time> tied_since;     // with another master
+        std::optional<Time> second_since;   // it holds the address beside a director that was `master` first
+        Time intruder_until{};
         bool is_settled = false;
         Time former_until{};
         std::uint64_t served = 0;  // the id of its last choice as `master`
     };
+    [[nodiscard]] bool update_intruder(Time now, Service& service, bool holds, const peers::Choice* other);
     [[nodiscard]] peers::Rank update_rank(Time now, Service& service, const engine::ServiceStatus& status, bool holds,
                                           const peers::Choice* other);
     [[nodiscard]] bool should_follow(Time now, Service& service, peers::Rank rank, const peers::RemoteChoice* other);

@@ -92,6 +92,43 @@ TEST_F(TwoDirectors, TwoLastingMastersAgree) {
     EXPECT_EQ(choice(d2), kSecond);
 }
 
+// d2 has the clients. d1 wins ties, hears no adverts, and reaches only the other server.
+class CutOffBackup : public TwoDirectors {
+protected:
+    CutOffBackup() {
+        switch_over();
+        pass(6s);
+        set_master(d1, true);
+        pass(4s);
+        says(d1, 0, false);
+        says(d2, 1, false);
+        pass(10s);
+    }
+    void pass_without_master(Duration time) {
+        for (const auto end = now + time; now < end; now += 100ms)
+            update(d1, nullptr);
+    }
+};
+
+TEST_F(CutOffBackup, LeavesTheChoiceToTheMaster) {
+    EXPECT_EQ(choice(d1), kFirst);
+    EXPECT_EQ(choice(d2), kFirst);
+}
+
+TEST_F(CutOffBackup, WaitsForAMasterThatRestarts) {
+    pass_without_master(5s);
+    d2.choices = {};
+    d2.choices.configure(d2.engine.config());
+    pass(10s);
+    EXPECT_EQ(choice(d1), kFirst);
+    EXPECT_EQ(choice(d2), kFirst);
+}
+
+TEST_F(CutOffBackup, ChoosesOnceTheMasterIsGone) {
+    pass_without_master(kIntruderTime + 1s);
+    EXPECT_EQ(choice(d1), kSecond);
+}
+
 TEST_F(TwoDirectors, AFormerMasterSpeaksOnlyForTheServerThatHadItsClients) {
     says(d1, 0, false);
     pass(100ms);
