@@ -376,6 +376,17 @@ void build_singleton(const Entry& entry, Config& out, Report& report) {
     report.add(entry.place, fmt::format("unknown section or key {}{}", in_quotes(entry.key), hint));
 }
 
+// [cluster] is the only one of these sections with a table in it.
+void build_cluster(const Entry& entry, const ReadFile& read_file, Draft& out, Report& report) {
+    auto rest = entry;
+    const auto* table = std::get_if<Table>(&entry.value.data);
+    if (const auto* witness = table != nullptr ? find(*table, "witness") : nullptr) {
+        build_witness(witness->value, read_file, out, report);
+        std::erase_if(std::get<Table>(rest.value.data), [](const Entry& each) { return each.key == "witness"; });
+    }
+    build_singleton(rest, out.config, report);
+}
+
 // Appends build_one(name, table, report) to `out` for each [section.NAME].
 template <class T, class BuildOne>
 void build_named(const Entry& section, std::vector<T>& out, Report& report, BuildOne build_one) {
@@ -422,6 +433,8 @@ Draft build(const Value& root, std::span<const KindSpec> kinds, const ReadFile& 
             build_named(entry, out.sync_groups, report, build_sync_group);
         } else if (entry.key == "tracker") {
             build_named(entry, out.trackers, report, build_tracker);
+        } else if (entry.key == "cluster") {
+            build_cluster(entry, read_file, out, report);
         } else if (entry.key == "unsafe_import") {
             report.add(entry.place,
                        "the import could not translate a protection, so this file may admit more than the original; "

@@ -165,7 +165,11 @@ std::vector<KeyChange> changed_keys(const Config& before, const Config& after, A
     if (has_same_singletons(before, after) && before.sync_groups == after.sync_groups &&
         before.trackers == after.trackers)
         return {};
-    return compare_flat(&before, after, {}, reader);
+    auto out = compare_flat(&before, after, {}, reader);
+    if (before.cluster.witness && after.cluster.witness)
+        compare_files(out, "witness", witness_members(), &*before.cluster.witness, &*after.cluster.witness,
+                      witness_members().defaults());
+    return out;
 }
 
 std::string to_string(const KeyChange& change) {

@@ -221,6 +221,8 @@ public:
             if (name == "announce" && !config.announcing.table) return;
             if (name == "acme" && config.acme == model::Acme{}) return;
             section({name, ""}, members, &(config.*member), name == "metrics" ? listen : Plain(none));
+            if (name == "cluster" && config.cluster.witness)
+                section({name, "witness"}, model::witness_members(), &*config.cluster.witness);
         });
         for (const auto& router : config.routers)
             section({"virtual_router", router.name}, settings_in(router, style_));
@@ -297,6 +299,7 @@ public:
         each_singleton([&](std::string_view name, const Members& members, auto member) {
             add_flat(out, std::string(name), members, &(config.*member), name == "metrics" ? listen : Plain(none));
         });
+        if (config.cluster.witness) add_flat(out, "witness", model::witness_members(), &*config.cluster.witness);
         for (const auto& group : config.sync_groups)
             add_flat(out, "sync group " + group.name, model::sync_group_members(), &group);
         for (const auto& tracker : config.trackers)
@@ -313,6 +316,7 @@ public:
             each_shared(name, members, object, members.defaults(), plain, take);
         };
         each("global", model::global_members(), &config.global, none);
+        if (config.cluster.witness) each("witness", model::witness_members(), &*config.cluster.witness, none);
         for (auto router : config.routers) {
             hide_interface_names(router);
             each("router " + router.name, model::router_members(), &router,

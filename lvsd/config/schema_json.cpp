@@ -234,6 +234,8 @@ Schema top_properties() {
     };
     each_singleton(
         [&add](std::string_view name, const Members& members, auto /*member*/) { add(name, members.keys()); });
+    auto& in_cluster = out["cluster"].at("properties").as_object();
+    in_cluster["witness"] = object(doc_of("cluster.witness"), model::witness_members().keys());
     add_named("virtual_router", model::router_members().keys());
     add_named("virtual_service", model::service_members().keys());
     add_named("server_template", template_keys());

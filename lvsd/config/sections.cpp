@@ -32,6 +32,10 @@ constexpr std::array kTop{
 constexpr std::string_view kClusterDoc =
     "The cluster link, on which the directors of one cluster exchange their state. It is on by default where there "
     "are virtual routers.";
+constexpr std::string_view kWitnessDoc =
+    "An etcd on a third machine, which decides who may hold the virtual addresses while the directors cannot talk. "
+    "lvsd "
+    "reads the files with the configuration, so reload lvsd after you renew one.";
 constexpr std::string_view kAnnounceDoc =
     "Addresses of services that a routing daemon such as BIRD or FRR announces: lvsd keeps a route for each in a table "
     "that the daemon reads.";
@@ -114,6 +118,7 @@ std::span<const Section> sections() {
                 model::notify_members().keys()},
         Section{"metrics", "Metrics for Prometheus.", model::metrics_members().keys()},
         Section{"cluster", kClusterDoc, model::cluster_members().keys()},
+        Section{"cluster.witness", kWitnessDoc, model::witness_members().keys()},
         Section{"sync", "Connection synchronisation, which lets connections continue after a failover.",
                 model::sync_members().keys()},
         Section{"announce", kAnnounceDoc, model::announce_members().keys()},

@@ -444,6 +444,7 @@ void validate(const Draft& draft, std::span<const KindSpec> kinds, Report& repor
     check_announced(draft, report);
     validate_select(draft, report);
     validate_acme(draft, report);
+    validate_witness(draft, report);
     validate_check_headers(draft, kinds, report);
     check_metrics_port(draft, report);
     validate_full_nat(draft, report);

@@ -294,6 +294,7 @@ struct Draft {
     std::vector<SyncGroupDraft> sync_groups;
     std::vector<TrackerDraft> trackers;
     std::vector<ServiceDraft> services;
+    Fields witness{};
 };
 
 // build_router.cpp, validate_router.cpp
@@ -301,6 +302,9 @@ struct Draft {
 [[nodiscard]] SyncGroupDraft build_sync_group(const std::string& name, const Value& value, Report& report);
 [[nodiscard]] TrackerDraft build_tracker(const std::string& name, const Value& value, Report& report);
 void validate_routers(const Draft& draft, Report& report);
+// witness.cpp
+void build_witness(const Value& value, const ReadFile& read_file, Draft& out, Report& report);
+void validate_witness(const Draft& draft, Report& report);
 // validate_via.cpp
 void validate_via(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
 // validate_plane.cpp

@@ -310,6 +310,7 @@ template <class S, const auto& Rows, Impact Usual = Impact::visible>
 [[nodiscard]] const Members& global_members();
 [[nodiscard]] const Members& notify_members();
 [[nodiscard]] const Members& cluster_members();
+[[nodiscard]] const Members& witness_members();
 [[nodiscard]] const Members& metrics_members();
 [[nodiscard]] const Members& sync_members();
 [[nodiscard]] const Members& announce_members();

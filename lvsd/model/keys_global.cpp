@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The keys of [global], [notify], [metrics] and [acme].
+// The keys of [global], [notify], [metrics], [acme] and [cluster.witness].
 #include "lvsd/model/keys.hpp"
 
 namespace lvs::model {
@@ -232,10 +232,77 @@ constexpr std::array kAcme{
          .example = R"(["/usr/local/bin/set-acme-record"])"}),
 };
 
+constexpr std::array kWitness{
+    member<&Witness::etcd>(
+        {.key = "etcd",
+         .shown_to = Audience::everybody,
+         .required = true,
+         .min = 1,
+         .max = 7,
+         .doc = "The client URLs of the members of one etcd cluster, version 3.4 or later, each with its port. "
+                "lvsd uses one member, and goes on to the next if that fails. http:// gets a warning.",
+         .example = R"(["https://192.0.2.9:2379"])"}),
+    with_impact(Impact::none,
+                brief(member<&Witness::ca>(
+                    {.key = "ca",
+                     .doc = "A PEM file with the certificate authorities that lvsd trusts for etcd; at most 32 KiB.",
+                     .example = R"("/etc/lvsd/etcd-ca.pem")",
+                     .otherwise = "the authorities of the system"}))),
+    with_impact(
+        Impact::none,
+        brief(member<&Witness::certificate>(
+            {.key = "certificate",
+             .doc =
+                 "A PEM file with the client certificate and its chain. After `etcdctl auth enable`, etcd also wants "
+                 "`user`, and a certificate without a common name.",
+             .example = R"("/etc/lvsd/etcd-client.pem")"}))),
+    with_impact(Impact::none, brief(member<&Witness::key>(
+                                  {.key = "key",
+                                   .doc = "A PEM file with the private key of `certificate`, without a passphrase.",
+                                   .example = R"("/etc/lvsd/etcd-client.key")",
+                                   .otherwise = "the key is in that file"}))),
+    with_impact(Impact::none,
+                member<&Witness::user>(
+                    {.key = "user",
+                     .shown_to = Audience::everybody,
+                     .min = 1,
+                     .max = 128,
+                     .doc = "The user of etcd. It needs only the permission to read and write the keys below `prefix`.",
+                     .example = R"("lvsd")"})),
+    with_impact(Impact::none,
+                brief(member<&Witness::password_file>({.key = "password_file",
+                                                       .doc = "A file whose only line is the password of `user`.",
+                                                       .example = R"("/etc/lvsd/etcd.password")"}))),
+    member<&Witness::prefix>(
+        {.key = "prefix",
+         .shown_to = Audience::everybody,
+         .min = 2,
+         .max = 128,
+         .doc =
+             "The start of this cluster's keys in etcd, with a slash at its end. Give each cluster that uses the same "
+             "etcd a prefix of its own.",
+         .example = R"("/lvsd/shop/")",
+         .chars = "A-Za-z0-9/._-"}),
+    with_impact(
+        Impact::none,
+        member<&Witness::ttl>(
+            {.key = "ttl",
+             .min = 4 * kSecond,
+             .max = 60 * kSecond,
+             .doc =
+                 "The lifetime of a lease. A backup replaces a dead master after about this time. With a longer one, "
+                 "a master survives longer stalls of lvsd and of the network.",
+             .example = R"("10s")",
+             .step = kSecond})),
+};
+
 }  // namespace
 
 const Members& acme_members() {
     return members_of<Acme, kAcme>();
+}
+const Members& witness_members() {
+    return members_of<Witness, kWitness, Impact::moves_addresses>();
 }
 const Members& global_members() {
     return members_of<Global, kGlobal>();

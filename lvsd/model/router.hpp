@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/model/witness.hpp"
 #include "lvsd/model/words.hpp"
 
 namespace lvs::model {
@@ -132,6 +133,7 @@ struct Cluster {
     std::vector<std::string> peers;  // addresses of the other directors
     std::uint16_t port = 8849;
     std::string key_file;  // absolute path; empty: the channel is not authenticated
+    std::optional<Witness> witness{};
     friend bool operator==(const Cluster&, const Cluster&) = default;
 };
 
