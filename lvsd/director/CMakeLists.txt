@@ -2,7 +2,7 @@
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 lvs_apart(items.cpp)  # the other files must not see the templates of lvsd/cluster/schema.hpp
 lvs_library(lvs_director director.cpp full_nat.cpp handoff.cpp handoff_writer.cpp items.cpp lifecycle.cpp output.cpp
-    addresses/address_conflicts.cpp addresses/announced_routes.cpp addresses/virtual_routers.cpp
+    addresses/address_conflicts.cpp addresses/announced_routes.cpp addresses/moves.cpp addresses/virtual_routers.cpp
     cluster/choices.cpp cluster/cluster_agent.cpp cluster/cluster_requests.cpp cluster/server_orders.cpp
     commands/commands.cpp commands/replies.cpp commands/server_commands.cpp
     config/former_addresses.cpp config/host_monitor.cpp config/host_names.cpp config/running_config.cpp

@@ -32,7 +32,7 @@ enum class Phase : std::uint8_t {
     catching_up,  // the master sends its connections
     taking_over,  // our warden gets the handoff, before the former warden ends
     serving,      // this director may be master
-    leaving,      // the traffic of announced addresses goes to other directors
+    leaving,      // the traffic of announced addresses goes to other directors; then lvsd-proxy drains
     stopping,     // the virtual routers have stopped; the IPVS entries are removed
     finishing,    // lvsd waits for the notify programs and the state directory
     exited,
@@ -95,6 +95,7 @@ struct Desired {
     Versioned<std::vector<engine::CheckWanted>> checks, trials;
     Versioned<std::vector<proxy::Service>> proxy;  // Outbox::pools has its changes within a generation
     Versioned<std::vector<std::string>> ticket_secrets;
+    Versioned<proxy::Moves> moves;
     Versioned<DesiredRouters> routers;                                // from `serving` on
     Versioned<std::map<std::string, model::TrackerResult>> trackers;  // for services and the self-check
     Versioned<std::set<std::string>> masters;                         // routers that are master of IPv4 here

@@ -103,7 +103,8 @@ void Director::route(Time now, Input& input) {
 Outbox Director::step(Time now, const Observed& observed) {
     stepped_.catch_up(status_generation() + internal_inputs_);
     // A stop is decided first, while `observed` still describes all that was desired.
-    const auto stop = lifecycle_.next_phase_to_stop(now, observed, routes_.announcer().membership());
+    const bool must_drain = lifecycle_.is_stop_requested() && desired().is_serving() && !routers_.are_all_drained();
+    const auto stop = lifecycle_.next_phase_to_stop(now, observed, routes_.announcer().membership(), must_drain);
     if (stop) enter(now, *stop, observed);
     if (desired().phase == Phase::reading) lifecycle_.read_kernel(now, *start_.config.loaded.config);
     if (desired().is_running()) update(now, observed);
@@ -125,6 +126,8 @@ void Director::update(Time now, const Observed& observed) {
     config_.update(now);
     routers_.finish_failovers(now, observed);
     commands_.update(now, observed);
+    const bool is_withdrawn = routes_.announcer().membership() != peers::Membership::leaving;
+    routers_.update_moves(now, observed, desired().phase == Phase::leaving && is_withdrawn);
     reloader_.update(now, observed);
     config_.update_orders(now);
     config_.begin_lookups(now);

@@ -16,6 +16,7 @@
 #include "lvsd/director/proxy/proxied_services.hpp"
 #include "lvsd/director/tls/certificates.hpp"
 #include "lvsd/director/tls/tls.hpp"
+#include "lvsd/proxy/move.hpp"
 #include "lvsd/runner/command.hpp"
 #include "vrrp/event.hpp"
 
@@ -132,8 +133,9 @@ struct Observed {
     bool is_table_settled = false;  // the kernel has the desired table
     bool is_table_stopped = false;  // see Ending
     bool lacks_checker = false;
-    bool has_former_proxy = false;  // it has connections that nobody counts
-    bool has_caught_up = false;     // the master has sent its connections, or there is no master
+    bool has_former_proxy = false;              // it has connections that nobody counts
+    proxy::OpenConnections open_connections{};  // for Desired::moves
+    bool has_caught_up = false;                 // the master has sent its connections, or there is no master
     bool routers_run = false;
     bool is_warden_starting = false;
     bool warden_has_handoff = false;

@@ -9,7 +9,7 @@ namespace {
 
 constexpr Duration kFirstLookups = std::chrono::seconds(3);
 constexpr Duration kWardenStart = std::chrono::seconds(2);
-// Together with kLongestLeave, these stay below TimeoutStopSec= of the systemd unit.
+// Together with kLongestLeave and the drain of lvsd-proxy, these stay below TimeoutStopSec= of the systemd unit.
 constexpr Duration kStopLimit = std::chrono::seconds(5);
 constexpr Duration kScriptsLimit = std::chrono::seconds(3);
 
@@ -63,15 +63,15 @@ bool Lifecycle::can_detach(const Observed& observed) const {
     return observed.warden_has_handoff && engine_.config().global.restart_lease != Duration{};
 }
 
-std::optional<Phase> Lifecycle::next_phase_to_stop(Time now, const Observed& observed,
-                                                   peers::Membership membership) const {
+std::optional<Phase> Lifecycle::next_phase_to_stop(Time now, const Observed& observed, peers::Membership membership,
+                                                   bool must_drain) const {
     if (!stop_ || desired_.is_ending()) return std::nullopt;
     if (desired_.phase == Phase::leaving)
-        return membership == peers::Membership::leaving ? std::nullopt : std::optional(Phase::stopping);
+        return membership == peers::Membership::leaving || must_drain ? std::nullopt : std::optional(Phase::stopping);
     if (!has_served_ || can_detach(observed)) return Phase::stopping;
     if (stop_->signal == Signal::restart && observed.is_warden_starting && now < stop_->warden_deadline)
         return std::nullopt;
-    return membership == peers::Membership::none ? Phase::stopping : Phase::leaving;
+    return membership == peers::Membership::none && !must_drain ? Phase::stopping : Phase::leaving;
 }
 
 std::optional<Phase> Lifecycle::next_phase(Time now, const Observed& observed, Progress progress) const {

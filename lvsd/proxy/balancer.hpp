@@ -27,6 +27,7 @@
 
 #include "lvsd/proxy/connection.hpp"
 #include "lvsd/proxy/limits.hpp"
+#include "lvsd/proxy/move.hpp"
 
 namespace lvs::proxy {
 
@@ -95,6 +96,14 @@ public:
     void drain(Time end) { end_ = end; }
     void close_idle_servers();
 
+    // ---- addresses that move (move.hpp)
+    static constexpr auto kMoveInterval = std::chrono::milliseconds(20);
+    // Call it after the events of each turn, so a connection with a new request is not idle. With has_moves(), a turn
+    // is due after kMoveInterval.
+    void apply_moves();
+    [[nodiscard]] bool has_moves() const { return !moves_.empty(); }
+    void on_address_lost(const IpAddress& address);  // resets both sides of its connections
+
     // ---- the files of routes with `webroot`
     [[nodiscard]] bool wants_files() const;
     void on_files_requested() { files_requested_ = now_; }
@@ -122,6 +131,10 @@ private:
     static void renew_config(ClientConnection& client);
     void on_second(ClientConnection& client);
     void on_progress(Connection& connection);
+
+    // balancer_moves.cpp
+    void drain_for_move(ClientConnection& client);
+    void cut(ClientConnection& client);
 
     // balancer_overload.cpp
     void enqueue(Exchange& exchange, Time since);
@@ -167,6 +180,8 @@ private:
     std::map<Endpoint, std::uint32_t> stream_limits_;       // the latest one of each HTTP/2 server
     std::vector<std::shared_ptr<Pool>> waiting_;            // the pools that may have a queue
     std::vector<Record> records_;
+    MoveReader moves_;
+    Time next_move_check_{};
     std::uint64_t seen_cuts_ = 0;
     Time next_deadline_ = Time::max();  // the earliest one of the slots in use
     std::map<std::string, std::string> files_;

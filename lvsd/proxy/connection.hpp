@@ -99,6 +99,7 @@ struct ClientConnection : Connection {
     Flow flow;           // not yet in the counts of the service
     CountedConnection counted;
     std::uint64_t tls_policy = 0;  // that of its handshake
+    std::optional<Time> warned;    // when it got Codec::announce_drain()
     bool has_spoken = false, was_in_head = false;
 };
 

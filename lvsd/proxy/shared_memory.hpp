@@ -11,6 +11,7 @@
 //   rates, connections   the counts of each client (client_limits.hpp).
 //   overloads   one for each pool, by its first slot (overload.hpp).
 //   uses      for each slot of a service: the widest Use of its server in the pools. Only lvsd writes them.
+//   moves     the addresses that go to another director (move.hpp). Only lvsd writes them.
 //
 // An attacker may control a worker, so lvsd uses no number from here as an index without a bound.
 #pragma once
@@ -25,8 +26,9 @@
 namespace lvs::proxy {
 
 struct SharedMemory {
-    static constexpr std::uint64_t kFormat = 1;  // changes with the layout; lvsd also compares the size
+    static constexpr std::uint64_t kFormat = 1;  // changes with the layout, unless that only grows at its end
     static constexpr std::size_t kSlots = 65536, kRows = 128, kBuckets = 65536, kClientBuckets = 32768;
+    static constexpr std::size_t kMoves = 16384;
     static constexpr std::uint16_t kNoSlot = 0;
 
     // The requests that a server may get. A process from before a restart has no other news of its servers.
@@ -55,6 +57,10 @@ struct SharedMemory {
         std::atomic<std::uint64_t> is_used;  // 0: nobody needs to read or clear the buckets
         std::array<Bucket, kClientBuckets> buckets;
     };
+    struct MoveTable {
+        std::atomic<std::uint64_t> generation, count;
+        std::array<std::atomic<std::uint64_t>, kMoves> entries;
+    };
 
     [[nodiscard]] std::size_t row_count() const { return std::min<std::size_t>(used_rows, kRows); }
     // The requests or connections that all processes have with this slot's server.
@@ -79,6 +85,7 @@ struct SharedMemory {
     std::array<Connections, kRows> connections;
     std::array<Overload, kSlots> overloads;
     std::array<std::atomic<Use>, kSlots> uses;
+    MoveTable moves;
 };
 static_assert(std::atomic<Time>::is_always_lock_free);
 

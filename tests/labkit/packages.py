@@ -45,7 +45,7 @@ GROUPS = {
     "compare": ("keepalived", "apache2-utils", "nghttp2-server", "python3-cryptography"),
     "peers": ("haproxy", "nginx-light", "libnginx-mod-stream", "libnghttp2-14"),  # bench/layer7.py needs them in each release
     "browser": ("chromium", "cockpit-bridge", "cockpit-ws"),
-    "clients": ("chromium", "firefox-esr", "default-jre-headless"),  # TLS clients, for vm/module/test_late_binding_clients.py
+    "clients": ("chromium", "firefox-esr", "default-jre-headless"),  # for test_late_binding_clients.py and test_moves.py
     "ansible": ("ansible-core", "openssh-client"),  # release/test_ansible.py
     "arm64": ("g++-aarch64-linux-gnu", "qemu-user", "python3"),  # machine/arm64.py
     "xdp": ("clang", "libbpf-dev"),

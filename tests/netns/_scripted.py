@@ -171,8 +171,11 @@ class Stream(Message):
 
 
 class _State(h2.connection.H2Connection):
+    has_goaway = False
+
     def _receive_goaway_frame(self, _frame):
         """python-h2 would take no more frames, though the streams before a GOAWAY go on."""
+        self.has_goaway = True
         return [], []
 
 

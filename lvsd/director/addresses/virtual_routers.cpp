@@ -25,6 +25,29 @@ std::set<std::string> group_of(const model::Config& config, const std::string& r
     return out;
 }
 
+Moves::Names all_routers(const model::Config& config) {
+    Moves::Names out;
+    for (const auto& router : config.routers)
+        out.insert(router.name);
+    return out;
+}
+
+Moves::Names moved_by(const model::Config& config, const dbus::OverrideRouter& command) {
+    if (command.action == dbus::RouterAction::release) return {};
+    const auto group = group_of(config, command.router);
+    const auto obeys = [&](const model::VirtualRouter& router) {  // an owner ignores a failover
+        return group.contains(router.name) &&
+               (command.action == dbus::RouterAction::hold || router.priority.value() != vrrp::kOwner);
+    };
+    return std::ranges::any_of(config.routers, obeys) ? group : Moves::Names();
+}
+
+// After these the address is often back at once, and its connections go on. Otherwise lvsd-proxy notices the loss.
+bool may_be_brief(vrrp::Reason reason) {
+    return reason == vrrp::Reason::stalled || reason == vrrp::Reason::interface || reason == vrrp::Reason::group ||
+           reason == vrrp::Reason::stopped;
+}
+
 // The held routers under their new names. A hold of a router that is not configured waits for that name.
 std::set<std::string> follow_routers(const std::set<std::string>& held,
                                      const std::vector<model::RouterIdentity>& before,
@@ -53,7 +76,21 @@ void VirtualRouters::on_event(Time now, const vrrp::Event& event) {
     out_.emit(event.time, std::move(shown));
     if (event.kind != vrrp::Event::Kind::state) return;
     replica_.redial();  // a cable may be back
-    if (!event.is_of_removed) on_role(now, {event.router, event.family, event.to == vrrp::State::master});
+    if (event.is_of_removed) return;
+    if (event.to == vrrp::State::master) {
+        lost_.erase(event.router);
+        moves_.on_master(event.router, event.family);
+    }
+    if (event.from == vrrp::State::master) on_loss(now, event);
+    on_role(now, {event.router, event.family, event.to == vrrp::State::master});
+}
+
+// The events of a sync group follow that of the member which has caused them. The two families of a router are a group, too.
+void VirtualRouters::on_loss(Time now, const vrrp::Event& event) {
+    const bool follows = event.reason == vrrp::Reason::group && lost_.contains(event.router);
+    if (!follows && may_be_brief(event.reason)) return;
+    lost_.merge(group_of(engine_.config(), event.router));
+    moves_.on_loss(now, event.router, event.family);
 }
 
 void VirtualRouters::on_role(Time now, const RoleRead& role) {
@@ -69,6 +106,9 @@ void VirtualRouters::on_phase(Time now, Phase phase) {
         for (const auto& [id, router] : sending_)
             out_.add(Reply{id, refuse_for_stop()});
         sending_.clear();
+        for (const auto& each : waiting_)
+            out_.add(Reply{each.id, refuse_for_stop()});
+        waiting_.clear();
     }
 }
 
@@ -83,7 +123,8 @@ void VirtualRouters::run(Time now, const Call& call, const dbus::OverrideRouter&
         out_.add(SendConnections{call.id, verifies});
         sending_.emplace(call.id, command.router);
     } else {
-        steer(now, call.id, command, call.observed);
+        waiting_.push_back({call.id, command});
+        steer_drained(now, call.observed);
     }
 }
 
@@ -91,11 +132,33 @@ void VirtualRouters::finish_failovers(Time now, const Observed& observed) {
     for (const auto& [id, error] : sent_) {
         const auto router = sending_.extract(id);
         if (router && error.empty())
-            steer(now, id, {router.mapped(), dbus::RouterAction::failover}, observed);
+            waiting_.push_back({id, {router.mapped(), dbus::RouterAction::failover}});
         else if (router)
             out_.refuse(id, ErrorName::guarded, "this director stays master: " + error);
     }
     sent_.clear();
+    steer_drained(now, observed);
+}
+
+void VirtualRouters::update_moves(Time now, const Observed& observed, bool is_stopping) {
+    auto leaving = is_stopping ? all_routers(engine_.config()) : Moves::Names();
+    for (const auto& each : waiting_)
+        leaving.merge(moved_by(engine_.config(), each.command));
+    moves_.update(now, leaving, observed.open_connections);
+    steer_drained(now, observed);
+}
+
+bool VirtualRouters::are_all_drained() const {
+    return moves_.are_drained(all_routers(engine_.config()));
+}
+
+// Before the routers run, steer() refuses. So nothing drains for such a command.
+void VirtualRouters::steer_drained(Time now, const Observed& observed) {
+    for (; !waiting_.empty(); waiting_.pop_front()) {
+        const auto& [id, command] = waiting_.front();
+        if (observed.routers_run && !moves_.are_drained(moved_by(engine_.config(), command))) return;
+        steer(now, id, command, observed);
+    }
 }
 
 void VirtualRouters::steer(Time now, RequestId id, const dbus::OverrideRouter& command, const Observed& observed) {

@@ -3,10 +3,12 @@
 // The virtual routers: their configuration, their roles, and the operator's holds and failovers. Pure. Owner: the director.
 #pragma once
 
+#include <deque>
 #include <map>
 #include <string>
 #include <vector>
 
+#include "lvsd/director/addresses/moves.hpp"
 #include "lvsd/director/config/running_config.hpp"
 
 namespace lvs::director {
@@ -22,11 +24,22 @@ public:
     void on_phase(Time now, Phase phase) override;
     void run(Time now, const Call& call, const dbus::OverrideRouter& command);
     void finish_failovers(Time now, const Observed& observed);
+    // Drains the routers that are about to give up their role, and carries out the commands that have waited for that.
+    void update_moves(Time now, const Observed& observed, bool is_stopping);
+    [[nodiscard]] bool are_all_drained() const;
     void derive();
 
+    [[nodiscard]] Deadline deadline() const override { return moves_.deadline(); }
+    [[nodiscard]] std::uint64_t generation() const override { return moves_.generation(); }
     void describe(Readings& readings) const override;
 
 private:
+    struct Waiting {
+        RequestId id{};
+        dbus::OverrideRouter command;
+    };
+    void on_loss(Time now, const vrrp::Event& event);
+    void steer_drained(Time now, const Observed& observed);
     void steer(Time now, RequestId id, const dbus::OverrideRouter& command, const Observed& observed);
     void record_holds();
 
@@ -40,6 +53,9 @@ private:
     Versioned<RoleRead> last_role_;
     std::map<RequestId, std::string> sending_;  // the routers whose failovers wait for SendConnections
     std::vector<ConnectionsSent> sent_;
+    std::deque<Waiting> waiting_;  // in order, so that a release does not overtake a hold
+    Moves::Names lost_;            // since they were master, their group has lost its role for more than a moment
+    Moves moves_{engine_, out_};
     LastSeen holds_, masters_, routers_;  // the sources of each
 };
 

@@ -203,6 +203,7 @@ Observed MainLoop::observe() {
             .is_table_stopped = kernel.is_stopped(),
             .lacks_checker = checks_->lacks_workers(),
             .has_former_proxy = proxy_.has_uncounted_former(),
+            .open_connections = proxy_.manager().open_connections(),
             .has_caught_up = ipvs_->conn_sync().has_caught_up(),
             .routers_run = addresses_.routers_run(),
             .is_warden_starting = handoff_.own_warden().is_starting(),

@@ -14,11 +14,11 @@ ProxyIo::ProxyIo(asio::io_context& loop, const Options& options, const LateBindi
                  const LoopCallbacks& callbacks)
     : callbacks_(callbacks),
       acme_(loop, options.acme_path, callbacks.handle),
-      manager_(
-          loop, {.program = options.proxy_path},
-          {.on_worker = [this](bool up, const std::string& reason) { on_worker(up, reason); },
-           .on_refused = [this](const std::string& service, const Error& why) { on_refused(service, why); },
-           .join_late_binding = [&late] { return late.is_known ? ipvs::join_late_binding(late.extension) : Fd(); }}),
+      manager_(loop, {.program = options.proxy_path},
+               {.on_worker = [this](bool up, const std::string& reason) { on_worker(up, reason); },
+                .on_refused = [this](const std::string& service, const Error& why) { on_refused(service, why); },
+                .join_late_binding = [&late] { return late.is_known ? ipvs::join_late_binding(late.extension) : Fd(); },
+                .on_counted = callbacks.wake}),
       totals_([this](const std::string& service, std::uint64_t part) { return manager_.total(service, part); }) {}
 
 void ProxyIo::adopt(std::vector<Fd> listeners, std::vector<Process> former) {

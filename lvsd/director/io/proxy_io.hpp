@@ -30,6 +30,7 @@ public:
     void update_pools(const std::vector<proxy::Service>& services, const proxy::PoolChanges& changes) override {
         manager_.update_pools(services, changes);
     }
+    void set_moves(const proxy::Moves& moves) override { manager_.set_moves(moves); }
     void set_ticket_secrets(const std::vector<std::string>& secrets) override { manager_.set_ticket_secrets(secrets); }
     void reconcile_acme(const AcmeJob* job) override { acme_.reconcile(job); }
     void carry_out(const KillOrphanedProxies& orphans) override;

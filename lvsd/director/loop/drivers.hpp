@@ -50,6 +50,7 @@ public:
     [[nodiscard]] virtual bool reconcile_proxy(const std::vector<proxy::Service>& services) = 0;
     [[nodiscard]] virtual bool lacks_listener() const = 0;
     virtual void update_pools(const std::vector<proxy::Service>& services, const proxy::PoolChanges& changes) = 0;
+    virtual void set_moves(const proxy::Moves& moves) = 0;  // asks for a turn when Observed::open_connections changes
     virtual void set_ticket_secrets(const std::vector<std::string>& secrets) = 0;
     virtual void reconcile_acme(const AcmeJob* job) = 0;  // null: there is no order
     virtual void carry_out(const KillOrphanedProxies& orphans) = 0;

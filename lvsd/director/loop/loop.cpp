@@ -55,6 +55,7 @@ Loop::Generations Loop::generations_of(const Desired& desired) {
     out.checks = desired.checks.generation;
     out.trials = desired.trials.generation;
     out.proxy = desired.proxy.generation;
+    out.moves = desired.moves.generation;
     out.ticket_secrets = desired.ticket_secrets.generation;
     out.masters = desired.masters.generation;
     out.cluster = desired.cluster.generation;
@@ -100,6 +101,7 @@ void Loop::reconcile_running(const Generations& next) {
         drivers_.proxy.set_ticket_secrets(desired_.ticket_secrets.value);
     drivers_.proxy.reconcile_acme(desired_.tls->job());
     if (next.proxy != applied_.proxy) reconcile_proxy();
+    if (next.moves != applied_.moves) drivers_.proxy.set_moves(desired_.moves.value);
     if (next.masters != applied_.masters) drivers_.addresses.set_masters(desired_.masters.value);
     if (next.choices != applied_.choices) drivers_.links.set_choices(desired_.choices.value);
     if (next.phase != applied_.phase) drivers_.ipvs.on_phase();

@@ -179,6 +179,14 @@ Event router_command_event(const std::string& router, const std::string& action)
     return out;
 }
 
+Event reset_event(const std::string& router, const IpAddress& address, std::size_t connections) {
+    auto out = make(ev::connections_reset, Level::notice, Subject::router, router,
+                    fmt::format("{}: {} moves, so lvsd-proxy resets its remaining connections ({})", router,
+                                to_string(address), connections));
+    out.details = {{"router", router}, {"address", to_string(address)}, {"connections", std::to_string(connections)}};
+    return out;
+}
+
 Event conflict_event(const std::string& router, const std::string& interface, const IpAddress& address,
                      const vrrp::Mac& mac) {
     const auto rival = fmt::format("{:02x}", fmt::join(mac, ":"));

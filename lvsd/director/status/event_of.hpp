@@ -28,6 +28,7 @@ namespace lvs::director {
 // `router`: the configuration of the event's router, if it is known.
 [[nodiscard]] events::Event event_of(const vrrp::Event& event, const model::VirtualRouter* router = nullptr);
 
+[[nodiscard]] events::Event reset_event(const std::string& router, const IpAddress& address, std::size_t connections);
 [[nodiscard]] events::Event router_command_event(const std::string& router, const std::string& action);
 [[nodiscard]] events::Event conflict_event(const std::string& router, const std::string& interface,
                                            const IpAddress& address, const vrrp::Mac& mac);

@@ -102,6 +102,7 @@ public:
     virtual void drain() {}  // the connection ends after the requests that it has, or after the next one
 
     // ---- only to a client
+    virtual void announce_drain() {}  // asks for no more requests, but still takes them (RFC 9113 6.8)
     virtual void set_limits(HeadLimits /*limits*/) {}
     [[nodiscard]] virtual bool is_in_head() const { return false; }
     virtual void time_out() { state_ = State::closed; }  // it has had no stream for too long

@@ -274,6 +274,10 @@ void Http2Codec::flush() {
         state_ = is_server_ ? State::lingering : State::closed;
 }
 
+void Http2Codec::announce_drain() {
+    if (!is_draining_) nghttp2_submit_shutdown_notice(session_);
+}
+
 void Http2Codec::drain() {
     if (std::exchange(is_draining_, true) || !is_server_) return;
     nghttp2_submit_goaway(session_, NGHTTP2_FLAG_NONE, nghttp2_session_get_last_proc_stream_id(session_),

@@ -44,6 +44,7 @@ public:
     [[nodiscard]] bool has_unsent(StreamId stream) const override;
     [[nodiscard]] std::uint64_t progress() const override { return progress_; }
     void set_limits(HeadLimits limits) override { limits_ = limits; }
+    void announce_drain() override;
     void drain() override;
     void time_out() override;
     [[nodiscard]] StreamId open_stream() override;

@@ -65,6 +65,7 @@ public:
     [[nodiscard]] ServiceConfig& config() const { return *config_; }
     [[nodiscard]] ServiceConfig::PreparedRoute& route() const { return *destination_.route; }
     [[nodiscard]] Pool& pool() const { return *route().pool; }  // only if it has needed a server
+    [[nodiscard]] Time last_active() const { return active_; }
     [[nodiscard]] bool is_tunnel() const { return response_.kind() == Response::Kind::tunnel; }
     // Both messages have ended, but the last bytes of an upload or of a tunnel still wait in a codec.
     [[nodiscard]] bool is_flushing() const;

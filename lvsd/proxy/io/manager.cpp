@@ -126,15 +126,20 @@ void ProxyManager::adopt(Fd descriptor) {
         return;
     }
     struct stat about {};
-    if (::fstat(descriptor.get(), &about) != 0 || about.st_size != std::int64_t{sizeof(SharedMemory)}) return;
+    if (::fstat(descriptor.get(), &about) != 0) return;
+    const bool lacks_moves = about.st_size == std::int64_t{sizeof(SharedMemory) - sizeof(SharedMemory::MoveTable)};
+    if (!lacks_moves && about.st_size != std::int64_t{sizeof(SharedMemory)}) return;
+    if (lacks_moves && ftruncate(descriptor.get(), sizeof(SharedMemory)) != 0) return;
     auto memory = map_memory(descriptor.get());
     if (!memory || memory->format != SharedMemory::kFormat) return;
     memory_ = std::move(memory);
     memory_file_ = std::move(descriptor);
+    write_moves(*memory_, {});  // the former lvsd may have died during a move
     slots_.emplace(*memory_, monotonic_now());
 }
 
 void ProxyManager::detach() {
+    set_moves({});
     for (auto& worker : workers_)
         worker->detach();
     stop();
@@ -145,6 +150,7 @@ void ProxyManager::stop() {
         worker->stop();
     workers_.clear();
     sent_ = {};
+    counter_.set_moves({});
     listeners_.clear();
 }
 
@@ -209,6 +215,7 @@ bool ProxyManager::configure(std::vector<Service> services) {
         listen(service, in_use);
         parts[service.name] = std::move(service.parts);
     }
+    set_listener_options();
     send(sent_.configure(std::move(services), in_use), workers_);
     auto removed = std::exchange(stats_, {});
     for (const auto& [name, known] : sent_.by_name()) {
@@ -236,6 +243,25 @@ void ProxyManager::set_ticket_secrets(std::vector<std::string> secrets) {
     tickets_.secrets = std::move(secrets);
     for (const auto& worker : workers_)
         send_command(*worker, wire::encode(tickets_));
+}
+
+void ProxyManager::set_moves(Moves moves) {
+    moves_ = std::move(moves);
+    if (memory_) write_moves(*memory_, moves_);
+    set_listener_options();
+    counter_.set_moves(moves_);
+}
+
+void ProxyManager::set_listener_options() const {
+    const Moves none;
+    for (const auto& [at, socket] : listeners_) {
+        // With late binding the SYN comes from our module, which has answered the client already.
+        ignore_syns(socket.get(), at.address, late_.contains(at) ? none : moves_);
+        // IPv4 needs this option to send a reset from an address that the host has lost. But a firewall that diverts
+        // packets to transparent sockets would give a listener on all addresses the forwarded connections, too.
+        const bool may_divert = is_transparent_ && at.address.is_unspecified();
+        if (at.address.is_v4()) set_option(socket.get(), IPPROTO_IP, IP_TRANSPARENT, may_divert ? 0 : 1);
+    }
 }
 
 std::optional<Error> ProxyManager::refusal() const {
@@ -373,8 +399,10 @@ void ProxyManager::note_needs(const std::vector<Service>& services) {
     const auto logs = std::exchange(log_paths_, {}), folders = std::exchange(folders_, {});
     is_transparent_ = false;
     optional_.clear();
+    late_.clear();
     for (const auto& service : services) {
         if (service.is_optional) optional_.insert(service.addresses.begin(), service.addresses.end());
+        if (service.binds_late) late_.insert(service.addresses.begin(), service.addresses.end());
         is_transparent_ |= service.settings.transparent;
         if (!service.settings.access_log_file.empty()) log_paths_.insert(service.settings.access_log_file);
         for (const auto& route : service.routes)

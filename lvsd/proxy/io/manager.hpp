@@ -12,7 +12,7 @@
 //
 // Rules
 //   - A change of routes, servers or weights is a message. It restarts no process and touches no connection.
-//     Only the deadline of a server ends its TCP connections (slot_table.hpp).
+//     Only the deadline of a server ends its TCP connections (slot_table.hpp), or the move of their address (move.hpp).
 //   - lvsd keeps the listening sockets. If a process dies, its connections are lost; new ones wait for the next process.
 //   - If lvsd ends without stop(), the processes finish their connections. The next lvsd gets the listening sockets.
 //   - The sockets are bound before the host has the address (IP_FREEBIND), so a backup is ready when it becomes master.
@@ -29,6 +29,7 @@
 
 #include "lvsd/proxy/io/files.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
+#include "lvsd/proxy/io/move_sockets.hpp"
 #include "lvsd/proxy/service_updates.hpp"
 #include "lvsd/proxy/slot_table.hpp"
 #include "lvsd/proxy/wire.hpp"
@@ -52,6 +53,7 @@ public:
         // lvsd cannot listen on an address of the service. Called again only if the error changes.
         std::function<void(const std::string& service, const Error& why)> on_refused;
         std::function<Fd()> join_late_binding{};  // a socket for one worker, or none
+        std::function<void()> on_counted{};       // open_connections() may have changed
     };
 
     ProxyManager(asio::io_context& io, Options options, Callbacks callbacks);
@@ -67,6 +69,8 @@ public:
     // `services` is the list of the latest configure() with these changes. Sends only the servers that differ.
     void update_pools(const std::vector<Service>& services, const PoolChanges& changes);
     void set_ticket_secrets(std::vector<std::string> secrets);
+    void set_moves(Moves moves);
+    [[nodiscard]] const OpenConnections& open_connections() const { return counter_.open(); }
     // Gives each worker a new socket for late binding. Call it when the kernel module has been loaded.
     void join_late_binding() const;
     // The error of an address that cannot be listened on. configure() tries again.
@@ -105,6 +109,7 @@ private:
     void retain_rows();
     [[nodiscard]] Result<Fd> listen_beside_own(const Endpoint& address) const;
     void start();
+    void set_listener_options() const;
     void listen(const Service& service, std::set<Endpoint>& out);
     void send(const SentServices::Messages& messages, std::span<const std::unique_ptr<Supervisor>> workers) const;
     void send_all(unsigned number);
@@ -125,6 +130,9 @@ private:
     std::map<Endpoint, Fd> listeners_;
     std::map<Endpoint, Error> refused_;  // addresses that lvsd cannot listen on, each with its error
     std::set<Endpoint> optional_;        // the addresses of optional services
+    std::set<Endpoint> late_;            // the addresses with late binding
+    Moves moves_;
+    ConnectionCounter counter_{io_, callbacks_.on_counted};
     wire::TicketSecrets tickets_;
     std::map<std::uint32_t, StatsTable> stats_;  // by id
     StatsTable dropped_;                         // the requests of all removed services

@@ -12,7 +12,7 @@ namespace {
 
 using std::chrono::seconds;
 
-constexpr std::int64_t kDeadlinePollMs = 100;  // nothing wakes a worker when lvsd changes a deadline
+constexpr std::int64_t kDeadlinePollMs = 100;  // nothing wakes a worker when lvsd changes a deadline or a move
 
 }  // namespace
 
@@ -59,7 +59,8 @@ void Worker::poll() {
     const auto wait = std::chrono::ceil<std::chrono::milliseconds>(next_second_ - now_).count();
     const std::int64_t longest = balancer.ready_count() != 0                   ? 0
                                  : balancer.has_queue() || !undialled_.empty() ? 1
-                                 : balancer.tcp_clients() != 0                 ? kDeadlinePollMs
+                                 : balancer.has_moves()                        ? Balancer::kMoveInterval.count()
+                                 : balancer.clients() != 0                     ? kDeadlinePollMs
                                                                                : 1000;
     // SIGCONT interrupts the call. Data that arrived during the stop must be read before a timeout is judged.
     const auto count =
@@ -84,6 +85,7 @@ void Worker::poll() {
     // Each connection wakes a few others. The limit lets a fast transfer delay no new event.
     for (auto steps = 4 * balancer.ready_count() + 16; steps != 0 && balancer.ready_count() != 0; --steps)
         serve(*balancer.next_ready());
+    balancer.apply_moves();
     balancer.serve_queue();
     if (balancer.wants_files() && send_report(wire::WantFiles{})) balancer.on_files_requested();
     if (now_ >= next_second_) balancer.on_second();
@@ -103,6 +105,7 @@ void Worker::on_second(Time now) {
     server_tls_.expire(now);
     start_keepalives();
     find_unacknowledged();
+    find_lost_addresses();
     report();
     report_shortage();
 }

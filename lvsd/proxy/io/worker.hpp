@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "lvsd/proxy/balancer.hpp"
+#include "lvsd/proxy/io/address_watch.hpp"
 #include "lvsd/proxy/io/log_writer.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
 #include "lvsd/proxy/io/server_tls.hpp"
@@ -105,6 +106,7 @@ private:
     [[nodiscard]] Socket& socket_of(const Connection& connection) const;
     void find_unacknowledged();
     void start_keepalives();
+    void find_lost_addresses();
 
     Fd link_;
     LogWriter& log_;
@@ -128,6 +130,7 @@ private:
     Source* bind_socket_ = nullptr;  // the netlink socket of late binding
     std::map<Endpoint, Service*> late_;
     LateBinder binder_;
+    AddressWatch addresses_;
     Mapping memory_;
     std::size_t row_ = 0;
     std::optional<Balancer> balancer_;  // exists after the first command

@@ -77,6 +77,7 @@ void Worker::accept(Listener& listener) {
         auto& client = balancer_->accept(listener.service, endpoint_of(from),
                                          is_wildcard ? local_end_of(fd.get()) : listener.address, listener.address,
                                          service.certificates != nullptr);
+        addresses_.on_client(client.local.address);
         auto& socket = add_source(std::make_unique<Socket>(std::move(fd), client));
         for (const auto& network : client.config->settings.proxy_protocol_from)
             socket.owes_header |= contains(network, client.origin.source.address);
@@ -379,6 +380,14 @@ void Worker::find_unacknowledged() {
         if (getsockopt(server.socket, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 && info.tcpi_retransmits != 0)
             balancer_->on_unacknowledged(server, std::chrono::milliseconds(info.tcpi_last_ack_recv));
     }
+}
+
+void Worker::find_lost_addresses() {
+    std::set<IpAddress> used;
+    for (const auto& connection : balancer_->connections())
+        if (connection->is_client) used.insert(static_cast<const ClientConnection&>(*connection).local.address);
+    for (const auto& address : addresses_.find_lost(now_, used))
+        balancer_->on_address_lost(address);
 }
 
 // A peer of a TCP connection that has vanished is noticed after two minutes. Most connections end before they need that.

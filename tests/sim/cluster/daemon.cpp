@@ -124,6 +124,7 @@ Observed Daemon::observe() {
         .is_table_settled = reconcile_->is_settled(),
         .is_table_stopped = is_table_stopped_,
         .has_former_proxy = std::ranges::any_of(host_.requests, is_of_former),
+        .open_connections = proxy_.open_connections(),
         .has_caught_up = bulk_sync_.has_ended(),
         .routers_run = routers_run_,
         .is_warden_starting = is_warden_starting,
@@ -250,6 +251,8 @@ void Daemon::stop_routers() {
     if (is_detached_ || !routers_run_) return;
     if (desired().ending.is_restart && warden_ && warden_->lease > Duration{})
         world_.fail(host_, "a restart gives up the addresses");
+    for (const auto& [election, router] : host_.routers)
+        if (router.machine.state() == vrrp::State::master) world_.check_drained(host_, router);
     world_.stop_routers(host_);
 }
 

@@ -378,6 +378,7 @@ void World::check_routes(Host& host) {
 // The kernel has the table of a fresh start with this file and these overrides. So every drain and slow start has ended.
 void World::check_settled(Host& host) {
     const auto& desired = host.daemon->desired();
+    if (!desired.moves.value.empty()) fail(host, "a move does not end");
     model::HostAddresses addresses;
     for (const auto& [name, address] : dns)
         addresses[{name, Family::ipv4}] = {{address}};

@@ -45,6 +45,7 @@ bool Proxy::reconcile_proxy(const std::vector<proxy::Service>& desired) {
         slots_.emplace(*host_.memory, world_.now);
         balancer_.emplace(*host_.memory, 0U, 1000U);
     }
+    configured_ = world_.now;
     auto with_slots = desired;
     world_.end_sessions(host_);
     slots_->update(world_.now, with_slots);

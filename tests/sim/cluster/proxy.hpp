@@ -45,6 +45,11 @@ public:
     using Services = std::map<std::uint32_t, std::shared_ptr<proxy::ServiceState>>;  // by id
     [[nodiscard]] const Services& services() const { return services_; }
 
+    // moves.cpp
+    void set_moves(const proxy::Moves& moves) override;
+    [[nodiscard]] proxy::OpenConnections open_connections() const;
+    [[nodiscard]] std::vector<IpAddress> addresses_with_clients(const model::VirtualRouter& router) const;
+
 private:
     void deliver(const proxy::SentServices::Messages& messages);
     std::optional<Endpoint> serve_connections();
@@ -53,6 +58,8 @@ private:
     Host& host_;
     bool is_detached_ = false;
     std::uint32_t clients_ = 0;
+    Time configured_{};
+    std::map<IpAddress, Time> last_client_ends_;  // for each moving address
     // lvsd's end.
     std::optional<proxy::SlotTable> slots_;
     std::set<Endpoint> listening_;

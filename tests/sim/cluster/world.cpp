@@ -194,12 +194,13 @@ void World::perform(Host& host, const model::Election& election, const vrrp::Eff
                });
         const auto* change = std::get_if<vrrp::StateChanged>(&effect);
         if (change == nullptr) continue;
+        check_move(host, router, *change);
         if (change->reason == vrrp::Reason::failover) router.has_failed_over = true;
         if (change->to == vrrp::State::master) router.has_failed_over = false;
         check_promise();
         if (host.daemon && host.daemon->has_routers())
-            host.daemon->handle(
-                vrrp::Event{.time = now, .router = router.name, .from = change->from, .to = change->to});
+            host.daemon->handle(vrrp::Event{
+                .time = now, .router = router.name, .from = change->from, .to = change->to, .reason = change->reason});
     }
     const auto deadline = router.machine.deadline();
     if (!deadline || (router.timer && *router.timer <= Time(deadline->time_since_epoch()))) return;

@@ -180,7 +180,7 @@ struct Host {
     std::set<std::pair<ipvs::ServiceKey, Endpoint>> removed;     // by a reload that has not reached the kernel yet
     std::set<ipvs::ServiceKey> removing;                         // have had `on_failure = "remove"`
     std::set<std::pair<ipvs::ServiceKey, Endpoint>> listed;      // lvsd knows the sessions of these servers
-    std::uint64_t last_serial = 0;
+    std::uint64_t last_serial = 0, role_changes = 0;
     std::optional<Time> foreign_change;  // the last one
     bool had_bad_disk = false, had_no_module = false, may_have_lost_state = false, has_crashed = false;
 };
@@ -397,6 +397,10 @@ public:
     void check_listeners(Host& host);
     void check_requests(Host& host, const state::Snapshot& status);
     void check_request(Host& host, const state::Service& service, const state::HttpRoute* route);
+
+    // moves.cpp
+    void check_drained(Host& host, const Router& router);
+    void check_move(Host& host, const Router& router, const vrrp::StateChanged& change);
 
     // sessions.cpp
     void open_sessions(Host& host);

@@ -254,6 +254,22 @@ TEST_F(Http2Proxy, ADrainOpensNoStreamAndLingersAfterTheLastOne) {
     EXPECT_EQ(client_.ending, Connection::Ending::shut_down);
 }
 
+TEST_F(Http2Proxy, AMoveTakesTheRequestsThatCrossItsFirstGoaway) {
+    const auto goaway_after = [this](int milliseconds) {
+        balancer.set_time(now += std::chrono::milliseconds(milliseconds));
+        balancer.apply_moves();
+        run();
+        return got(kGoAway);
+    };
+    write_moves(*memory, {{kListener.address, Move{}}});
+    EXPECT_EQ(goaway_after(500), "");  // it has sent no request yet
+    send(client_, post(1, kEnd));
+    EXPECT_EQ(goaway_after(20), number(0x7fffffff) + number(0));
+    send(client_, post(3, kEnd));
+    EXPECT_EQ(servers.size(), 2U);
+    EXPECT_EQ(goaway_after(250), number(3) + number(0));
+}
+
 TEST_F(Http2Proxy, PingsKeepNoConnectionOpen) {
     pass(std::chrono::seconds(30));
     send(client_, frame(kPing, 0, 0, "12345678"));

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvsd's work on sockets while addresses move (lvsd/proxy/move.hpp). Owner: the ProxyManager. Thread: the loop's.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+
+#include "lvsd/proxy/move.hpp"
+#include "lvsd/runtime/blocking_worker.hpp"
+
+namespace lvs::proxy {
+
+// From now on, the socket that listens on `address` ignores the SYNs for these moves, and no others. A handshake that has
+// begun goes on.
+void ignore_syns(int listener, const IpAddress& address, const Moves& moves);
+
+// Counts the connections of moving addresses again and again. It asks the kernel, because no worker knows of handshakes,
+// of the accept queue, or of a response that waits in a closed socket. Without sock_diag(7) there is no count.
+class ConnectionCounter {
+public:
+    ConnectionCounter(asio::io_context& loop, std::function<void()> on_change);
+    void set_moves(const Moves& moves);
+    [[nodiscard]] const OpenConnections& open() const { return open_; }
+
+private:
+    void count_after(Duration delay);
+    void count();
+
+    std::function<void()> on_change_;
+    Moves moves_;
+    std::uint64_t generation_ = 0;  // rises with each set_moves()
+    OpenConnections open_;
+    asio::steady_timer timer_;
+    BlockingWorker reader_;
+};
+
+}  // namespace lvs::proxy

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Addresses that move to another director. The connections of lvsd-proxy cannot follow them.
+//
+// While an address moves, its listening sockets ignore SYNs. TCP sends them again, and then they reach the next master.
+// The workers read the moves from the SharedMemory, so those from before a restart obey, too.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+
+#include "lvsd/base/base.hpp"
+
+namespace lvs::proxy {
+
+struct SharedMemory;
+
+// TCP repeats a SYN after 1 s and after 3 s. The second one should find the next master.
+inline constexpr Duration kMoveDrain = std::chrono::seconds(2);
+
+struct Move {
+    enum class Action : std::uint8_t {
+        drain,  // idle connections close, and the others after their requests
+        reset,  // both sides of every connection end at once
+    };
+    Action action = Action::drain;
+    std::set<std::uint16_t> ports{};  // lvsd-proxy listens on them
+    friend bool operator==(const Move&, const Move&) = default;
+};
+using Moves = std::map<IpAddress, Move>;
+
+// For each moving address: the connections on which a client may still wait. An absent address is not counted yet.
+using OpenConnections = std::map<IpAddress, std::size_t>;
+
+void write_moves(SharedMemory& memory, const Moves& moves);  // at most SharedMemory::kMoves
+
+// A worker's copy of the moves.
+class MoveReader {
+public:
+    bool read(const SharedMemory& memory);  // returns whether they have changed
+    [[nodiscard]] bool empty() const { return entries_.empty(); }
+    [[nodiscard]] std::optional<Move::Action> action_for(const IpAddress& address) const;
+
+private:
+    std::uint64_t generation_ = 0;
+    std::set<std::uint64_t> entries_;
+};
+
+}  // namespace lvs::proxy
