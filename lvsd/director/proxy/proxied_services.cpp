@@ -329,7 +329,9 @@ void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_o
         for (std::size_t i = 0; i < config.servers.size(); ++i)
             out.servers.at(i).upper_threshold = config.servers[i].upper_threshold;
         const auto has_limit = [](const model::RealServer& server) { return server.upper_threshold != 0; };
-        return show_queue(config.group.name, std::ranges::any_of(config.servers, has_limit),
+        const bool limits_sorry = config.sorry_server && has_limit(*config.sorry_server);
+        if (limits_sorry) out.servers.at(config.servers.size()).upper_threshold = config.sorry_server->upper_threshold;
+        return show_queue(config.group.name, limits_sorry || std::ranges::any_of(config.servers, has_limit),
                           total_of(config.name, proxy::pool_key("")), out);
     }
     out.active_connections += whole.active;
