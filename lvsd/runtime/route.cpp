@@ -86,6 +86,29 @@ std::optional<NextHop> next_hop_to(const IpAddress& address) {
     return out;
 }
 
+bool remove_neighbors(const std::set<IpAddress>& addresses) {
+    netlink::Socket socket;
+    if (!socket.open({})) return false;
+    std::vector<netlink::Bytes> removals;
+    const auto add = [&addresses, &removals](nlmsghdr& message) {
+        const auto* to = nlmsg_find_attr(&message, sizeof(ndmsg), NDA_DST);
+        if (to == nullptr || (nla_len(to) != 4 && nla_len(to) != 16)) return;
+        const auto& entry = *static_cast<const ndmsg*>(nlmsg_data(&message));
+        const netlink::View bytes(static_cast<const std::uint8_t*>(nla_data(to)),
+                                  static_cast<std::size_t>(nla_len(to)));
+        if ((entry.ndm_state & (NUD_PERMANENT | NUD_NOARP)) != 0 || !addresses.contains(IpAddress::from_bytes(bytes)))
+            return;
+        const auto removal = netlink::make_message(RTM_DELNEIGH, 0, entry);
+        nla_put(removal.get(), NDA_DST, nla_len(to), nla_data(to));
+        removals.push_back(netlink::bytes_of(removal));
+    };
+    const auto listed =
+        socket.request(netlink::bytes_of(netlink::make_message(RTM_GETNEIGH, NLM_F_DUMP, ndmsg{})), add);
+    for (const auto& removal : removals)
+        socket.request(removal);
+    return listed.error == 0;
+}
+
 bool is_local_address(const IpAddress& address) {
     const auto route = ask_for_route(address);
     return route && route->is_local;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,8 @@ struct NextHop {
 [[nodiscard]] std::optional<NextHop> next_hop_to(const IpAddress& address);
 // Whether an interface has the address, or a route of type "local" covers it. IPv4 and IPv6.
 [[nodiscard]] bool is_local_address(const IpAddress& address);
+// Removes the learned entries of these addresses from the neighbour cache. False: it cannot be read. The call can block.
+bool remove_neighbors(const std::set<IpAddress>& addresses);
 
 // The result of accept_local(): the sysctl was set already, is set now, or cannot be set.
 enum class Accepting { already, now, no };

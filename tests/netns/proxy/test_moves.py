@@ -214,6 +214,17 @@ def test_the_next_lvsd_calls_a_drain_off(pair, end):
         assert "connection" not in client.request().result().fields
 
 
+@pytest.mark.full
+def test_a_new_master_forgets_where_its_addresses_were(pair):
+    """Otherwise both directors would forward a SYN to each other during the next move."""
+    pair.add_backup()
+    node = pair.second.node
+    for address in (VIP, VIP6, "10.77.0.99"):
+        node.run(["ip", "neigh", "replace", address, "dev", "eth0", "lladdr", "02:00:00:00:00:99", "nud", "stale"])
+    pair.switchover()
+    soon(lambda: {VIP, VIP6, "10.77.0.99"} & set(node.run(["ip", "neigh"]).stdout.split()) == {"10.77.0.99"}, "only the other host is left")
+
+
 # ---- unplanned losses
 
 @pytest.mark.parametrize("timeout", [PATIENCE, pytest.param(2, marks=pytest.mark.full)])

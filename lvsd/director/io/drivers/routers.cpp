@@ -28,8 +28,10 @@ Result<void> Routers::start(vrrp::Roles& roles) {
 void Routers::watch_events() {
     events_->async_wait(asio::posix::stream_descriptor::wait_read, [this](error_code error) {
         if (error) return;
-        for (const auto& event : vrrp_->drain())
+        for (const auto& event : vrrp_->drain()) {
+            neighbors_.on_event(event);
             callbacks_.on_event(event);
+        }
         callbacks_.on_change();
         const auto lost = vrrp_->events_lost();
         if (const auto before = std::exchange(events_lost_, lost); lost != before)
@@ -41,6 +43,7 @@ void Routers::watch_events() {
 Result<void> Routers::reconcile(const DesiredRouters& desired, const Results& results) {
     if (!vrrp_) return {};
     const auto& config = desired.config;
+    neighbors_.configure(config.routers);
     detect_module(config.global.restart_lease);
     vrrp_->set_garp_rate(config.global.garp_rate, config.global.garp_burst);
     if (auto applied = vrrp_->apply(config, desired.held, {{kBalancing, results.at(kBalancing).good}}); !applied)

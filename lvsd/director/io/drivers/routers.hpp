@@ -12,6 +12,7 @@
 
 #include "ipvs/io/heartbeat.hpp"
 #include "lvsd/director/desired.hpp"
+#include "lvsd/director/io/drivers/stale_neighbors.hpp"
 #include "lvsd/director/io/drivers/trackers.hpp"
 #include "lvsd/runner/io/client.hpp"
 #include "lvsd/runtime/asio.hpp"
@@ -64,6 +65,7 @@ private:
     std::optional<vrrp::VrrpService> vrrp_;
     std::optional<asio::posix::stream_descriptor> events_;
     std::uint64_t events_lost_ = 0;
+    StaleNeighbors neighbors_{loop_};
     std::optional<TrackerSources> trackers_;
     std::unique_ptr<runner::Runner> runner_;  // made for the first script of a tracker
     std::string script_user_;
