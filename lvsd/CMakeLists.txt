@@ -24,7 +24,7 @@ set_target_properties(lvs_protobuf PROPERTIES CXX_CLANG_TIDY "")
 
 # Each part adds itself here. tests/lint/includes.py says which part may include which.
 foreach(part model config import engine runtime runner peers cluster proxy acme state metrics dbus ctl announce preflight firewall
-        warden director)
+        warden witness/io director)
     add_subdirectory(${part})
 endforeach()
 
@@ -36,7 +36,8 @@ target_compile_definitions(lvsd PRIVATE LVSD_LIBEXECDIR="${LVSD_LIBEXECDIR}" LVS
 install(TARGETS lvsd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 
 # The programs of a running director. The demo builds only these.
-add_custom_target(lvsd-director DEPENDS lvsd lvsctl lvsd-checker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link lvsd-acme)
+add_custom_target(lvsd-director DEPENDS lvsd lvsctl lvsd-checker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link lvsd-acme
+    lvsd-witness)
 # The targets that the lab and a package need; no tests.
 add_custom_target(lvsd-all)
 add_dependencies(lvsd-all lvsd-director lvsd-import)

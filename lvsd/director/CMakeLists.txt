@@ -25,4 +25,4 @@ lvs_library(lvs_director_io io/change_backlog.cpp io/checker_status.cpp io/confi
     io/drivers/sessions.cpp io/drivers/stale_neighbors.cpp io/run_check.cpp
     io/drivers/cluster_files.cpp io/drivers/state_file.cpp io/drivers/trackers.cpp io/drivers/warden_client.cpp)
 target_link_libraries(lvs_director_io PUBLIC lvs_director lvs_metrics_io lvs_dbus lvs_runtime lvs_peers_io
-    lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io lvs_firewall_io lvs_cluster_io)
+    lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io lvs_firewall_io lvs_cluster_io lvs_witness_client)

@@ -22,6 +22,8 @@ It needs only Python's standard library, except for terminal.py and the client o
         cluster.py            made of namespaces
         director.py, routers.py, dbus_peer.py   lvsd in it, and what it says
         keepalived.py         keepalived in it, and the import of its file
+        etcd.py               Debian's etcd on a node
+        split_brain.py        cuts of the network, and a trace of who holds an address
         waiting.py            for a condition, never for a time
         health.py             asserts that it has no alert
         sync_wire.py          what directors tell each other of their connections

@@ -57,7 +57,7 @@ GROUPS = {
         "cpio", "ipvsadm", "keepalived", "nginx-light", "tcpdump", "dbus", "iputils-arping", "frr", "bird2", "unbound",
         "haproxy", "python3-aiosmtpd", "python3-grpcio", "systemd", "prometheus", "mandoc", "zsh", "fish", "pre-commit",
         "libglib2.0-bin", "python3-dbus", "polkitd", "conntrack", "nghttp2-client", "exabgp", "wrk", "python3-websockets",
-        "certbot", "pebble", "psmisc", "apache2-bin", "nodejs",
+        "certbot", "pebble", "psmisc", "apache2-bin", "nodejs", "etcd-server", "etcd-client",
     ),
     "servers": (  # only for the full and the long tests
         "openssh-server", "mariadb-server", "postgresql", "redis-server", "memcached", "slapd", "mosquitto", "dovecot-imapd",
@@ -74,7 +74,7 @@ OTHER_NAMES = {
 
 # Packages that bring a service, and the services.
 SERVICES = {"nginx-light": ("nginx",), "frr": ("frr",), "bird2": ("bird",), "keepalived": ("keepalived",), "ipvsadm": ("ipvsadm",),
-            "exabgp": ("exabgp",),
+            "exabgp": ("exabgp",), "etcd-server": ("etcd",),
             "prometheus": ("prometheus",), "unbound": ("unbound",), "haproxy": ("haproxy",), "openssh-server": ("ssh",),
             "mariadb-server": ("mariadb",), "postgresql": ("postgresql",), "redis-server": ("redis-server",),
             "memcached": ("memcached",), "slapd": ("slapd",), "mosquitto": ("mosquitto",), "dovecot-imapd": ("dovecot",),

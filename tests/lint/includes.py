@@ -31,6 +31,7 @@ MAY_INCLUDE = {
     "vrrp": set(),
     "ipvs": set(),
     "acme": {"proxy"},
+    "witness": {"proxy", "runner"},
     "import": {"checkers", "config"},
     "checkers": {"runner"},
     "engine": {"config", "ipvs"},

@@ -16,10 +16,12 @@ LinkIo::LinkIo(asio::io_context& loop, const Options& options, const LoopCallbac
                    {.on_event = callbacks.handle,
                     .on_change = callbacks.on_change,
                     .read_addresses = preflight::read_addresses}),
+      witness_(loop, options.witness_path, {}),
       timer_(loop) {}
 
 void LinkIo::configure_links(const Desired& desired) {
     channel_.configure(*desired.written, *desired.files, desired.cluster.value);
+    witness_.configure(*desired.written);
 }
 
 void LinkIo::reconcile_links(const ClusterSettings& settings) {
@@ -33,6 +35,7 @@ void LinkIo::reconcile_links(const ClusterSettings& settings) {
 void LinkIo::stop_links(bool is_final) {
     channel_.stop(is_final);
     replication_.stop();
+    witness_.stop(is_final);
 }
 
 void LinkIo::report_soon() {

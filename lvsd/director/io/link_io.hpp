@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The drivers of the cluster link and of the replication link.
+// The drivers of the cluster link, of the replication link and of the witness.
 //
 // Owner: the main loop. Thread: the loop.
 #pragma once
@@ -14,6 +14,7 @@
 #include "lvsd/director/io/drivers/peer_channel.hpp"
 #include "lvsd/director/io/run.hpp"
 #include "lvsd/director/loop/drivers.hpp"
+#include "lvsd/witness/io/client.hpp"
 
 namespace lvs::director {
 
@@ -41,6 +42,7 @@ private:
     PeerChannel channel_;
     cluster::LinkClient replication_;
     cluster::LinkSettings settings_{};  // as `replication_` has them
+    witness::Client witness_;
     asio::steady_timer timer_;
     bool is_report_planned_ = false;
 };

@@ -23,6 +23,7 @@
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/runtime/warden_link.hpp"
 #include "lvsd/warden/io/process.hpp"
+#include "lvsd/witness/io/client.hpp"
 
 namespace lvs::director {
 namespace {
@@ -100,6 +101,9 @@ void validate_needs(config::Loaded& loaded, const std::string& path) {
         for (const auto& route : service.routes)
             check(route.settings.tls);
     }
+    if (const auto& settings = loaded.config->cluster.witness)
+        if (const auto fault = witness::credential_fault(*settings); !fault.empty())
+            errors.push_back(config::public_error(path, "[cluster.witness] has a wrong file: " + fault));
     locate(errors, loaded.sources);
     loaded.diagnostics.insert(loaded.diagnostics.end(), errors.begin(), errors.end());
 }

@@ -21,6 +21,7 @@ struct Options {
     std::string link_path;      // the program that speaks TLS with the other directors
     std::string proxy_path;     // the program that serves services with routes
     std::string acme_path;      // the program that orders certificates
+    std::string witness_path;   // the program that speaks to etcd
 };
 
 // Loads and validates the configuration. Both `lvsd --check` and a reload use this function. With `instead`, as

@@ -3,7 +3,7 @@ lvs_apart(kinds_test.cpp metrics_and_notify_test.cpp router_test.cpp routes_test
 lvs_test(unit_config LIBS lvs_config lvs_checkers SOURCES parse_test.cpp expand_test.cpp errors_test.cpp print_test.cpp via_test.cpp routes_test.cpp load_test.cpp
     diff_test.cpp shared_test.cpp example_test.cpp generated_test.cpp router_test.cpp
     kinds_test.cpp metrics_and_notify_test.cpp large_test.cpp toml_test.cpp weight_zero_test.cpp warnings_test.cpp
-    announce_test.cpp directors_test.cpp add_server_test.cpp)
+    announce_test.cpp directors_test.cpp add_server_test.cpp witness_test.cpp)
 target_compile_definitions(unit_config PRIVATE LVSD_EXAMPLE="${PROJECT_SOURCE_DIR}/etc/lvsd.toml")
 
 add_executable(print_schema print_schema.cpp)

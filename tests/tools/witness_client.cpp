@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// witness::Client without a director, for tests/netns/witness. Each line of the input is a request, and gets a line of JSON.
+// The configuration is read again before each. At the end of the input the lease is revoked.
+//
+//   witness_client LVSD_WITNESS CONFIG
+//   LEASE REVISION [DIRECTOR ADDRESS...]
+#include <boost/json/serialize.hpp>
+#include <iostream>
+#include <sstream>
+
+#include "lvsd/config/config.hpp"
+#include "lvsd/witness/io/client.hpp"
+
+namespace {
+
+using namespace lvs;
+
+witness::Request parse_request(const std::string& line) {
+    std::istringstream words(line);
+    witness::Request out;
+    words >> out.lease >> out.revision;
+    if (witness::DirectorId director = 0; words >> director) out.put = witness::Record{director, "lb"};
+    for (std::string address; words >> address;)
+        out.put.value().addresses.insert(IpAddress::parse(address).value());
+    return out;
+}
+
+boost::json::object to_json(const witness::View& view) {
+    boost::json::object records;
+    for (const auto& record : view.records) {
+        auto& addresses = records[std::to_string(record.director)].emplace_array();
+        for (const auto& address : record.addresses)
+            addresses.emplace_back(to_string(address));
+    }
+    return {{"lease", view.lease},
+            {"ttl", to_string(view.ttl)},
+            {"has_put", view.has_put},
+            {"revision", view.revision},
+            {"records", records}};
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+    if (argc != 3) return 2;
+    asio::io_context loop(1);
+    witness::Client client(loop, argv[1], [&loop](const witness::Answer& answer) {
+        std::cout << (answer.view ? boost::json::serialize(to_json(*answer.view))
+                                  : boost::json::serialize(boost::json::string(answer.view.error())))
+                  << std::endl;
+        loop.stop();
+    });
+    std::uint64_t serial = 0;
+    for (std::string line; std::getline(std::cin, line);) {
+        const auto settings = config::load(argv[2], {}).config.value();
+        client.configure(settings);
+        auto request = parse_request(line);
+        request.serial = ++serial;
+        request.ttl = settings.cluster.witness.value().ttl;
+        client.send(request);
+        loop.restart();
+        loop.run();
+    }
+    client.stop(true);
+}
