@@ -131,6 +131,10 @@ std::string explain(Reason reason, const std::optional<PeerAdvert>& other) {
             return "gave way: an operator handed it over";
         case resumed:
             return "kept its role when lvsd restarted";
+        case yielded:
+            return "gave way: the directors agreed on another master";
+        case handed_over:
+            return "took over: the master yielded to this director";
     }
     return {};
 }

@@ -35,6 +35,8 @@ void Machine::handle(Time now, const Input& input, Effects& out) {
 }
 
 std::optional<Time> Machine::deadline() const {
+    if (gets_vetoes_ && state_ == State::backup && adverts_ != Adverts::overdue)
+        return std::min(overdue_at_, timer_.value_or(overdue_at_));
     if (!timer_) return announce_at_;
     return announce_at_ ? std::min(*timer_, *announce_at_) : *timer_;
 }
@@ -42,6 +44,7 @@ std::optional<Time> Machine::deadline() const {
 void Machine::advance(Time now, Effects& out) {
     LVS_ASSERT(now >= last_);
     last_ = now;
+    if (state_ == State::backup && now >= overdue_at_) adverts_ = Adverts::overdue;
     if (timer_ && now >= *timer_) {
         switch (state_) {
             case State::initialize:
@@ -135,6 +138,54 @@ void Machine::on(Time now, const Failover&, Effects& out) {
     become_backup(now, Reason::failover, master_down() + regroup_delay(), out);
 }
 
+// ---- the other directors ----------------------------------------------------------------------------------
+
+void Machine::on(Time now, const Veto& input, Effects&) {
+    gets_vetoes_ = true;
+    veto_ = input;
+    veto_since_ = now;
+    const bool forbids = input.takeover > Duration(0);
+    if (state_ != State::backup || !(is_vetoed_ || (ready_ && forbids))) return;
+    ready_ = false;
+    is_vetoed_ = forbids;
+    timer_ = now + input.takeover + skew();
+}
+
+void Machine::on(Time now, const Yield&, Effects& out) {
+    if (state_ == State::master && priority_.value() != kOwner) become_backup(now, Reason::yielded, master_down(), out);
+}
+
+void Machine::on(Time now, const TakeOver&, Effects& out) {
+    announce_again(now);  // there were two masters
+    if (state_ != State::backup || held_ || ready_) return;
+    veto_.takeover = {};
+    down_reason_ = Reason::handed_over;
+    timer_ = now;
+    on_master_down(now, out);
+}
+
+void Machine::expect_advert(Time now, Adverts adverts, Duration interval) {
+    adverts_ = adverts;
+    overdue_at_ = now + interval * 3 / 2;
+    is_vetoed_ = false;
+}
+
+bool Machine::waits_for_yield(Time now) {
+    if (!notice_since_) notice_since_ = now;
+    return now < *notice_since_ + veto_.preempt_notice;
+}
+
+Situation Machine::situation() const {
+    const auto adverts = state_ == State::backup ? adverts_ : Adverts::awaited;
+    return {.state = state_,
+            .adverts = adverts,
+            .priority = priority_.value(),
+            .interval = master_interval_,
+            .held = held_,
+            .preempt_suspended = preempt_suspended_,
+            .wants_to_preempt = adverts == Adverts::arrive && notice_since_ && veto_.preempt_notice > Duration(0)};
+}
+
 // ---- sync groups and reloads ------------------------------------------------------------------------------
 
 void Machine::inherit(Overrides former) {
@@ -214,14 +265,21 @@ void Machine::on(Time now, const Received& input, Effects& out) {
 
 // (6.4.2)
 void Machine::receive_as_backup(Time now, const Received& input) {
+    expect_advert(now, Adverts::arrive, input.advert.interval);
+    veto_.takeover = {};
+    const bool may_preempt = now >= veto_since_ + veto_.preemption;
     if (input.advert.priority == 0) return start_skew_timer(now, Reason::priority_zero);
     const bool fell = master_ == input.source && master_priority_ >= priority_.value();
     if (input.advert.priority >= priority_.value()) {
+        notice_since_.reset();
         lower_since_.reset();
         follow(now, input);
-    } else if (must_preempt(input)) {
+    } else if (must_preempt(input) && (may_preempt || !veto_.is_strict)) {
         if (master_ == input.source) start_skew_timer(now, Reason::lower_priority);
-    } else if (tolerates_lower(now)) {
+    } else if (tolerates_lower(now) || !may_preempt) {
+        notice_since_.reset();
+        follow(now, input);
+    } else if (waits_for_yield(now)) {
         follow(now, input);
     } else if (fell) {
         start_skew_timer(now, Reason::lower_priority);
@@ -319,8 +377,11 @@ void Machine::listen_first(Time now, Effects& out) {
 // ---- restarts ---------------------------------------------------------------------------------------------
 
 Role Machine::role() const {
+    const auto mark = [this](Duration veto) { return last_ < veto_since_ + veto ? Role::kVetoed : std::uint16_t{0}; };
     return {.state = state_,
             .preempt_suspended = preempt_suspended_,
+            .takeover_veto = mark(veto_.takeover),
+            .preemption_veto = mark(veto_.preemption),
             .last_sent = last_sent_,
             .interval = state_ == State::master ? sent_interval_ : master_interval_,
             .master = master_,
@@ -347,6 +408,9 @@ void Machine::resume(Time now, const IpAddress& source, const Role& role, Effect
         master_ = role.master;
         master_priority_ = role.master_priority;
         lower_since_ = role.lower_since;
+        veto_since_ = now;
+        if (role.takeover_veto == Role::kVetoed) veto_.takeover = kRestartVeto;
+        if (role.preemption_veto == Role::kVetoed) veto_.preemption = kRestartVeto;
         return;
     }
     if (priority_.value() != kOwner && now - role.last_sent > 3 * role.interval) return listen_first(now, out);
@@ -365,6 +429,11 @@ void Machine::on_master_down(Time now, Effects& out) {
     if (held_) {
         master_.reset();
         timer_ = now + master_down();
+        return;
+    }
+    is_vetoed_ = now < veto_since_ + veto_.takeover;
+    if (is_vetoed_) {
+        timer_ = veto_since_ + veto_.takeover + skew();
         return;
     }
     if (!config_.grouped) return become_master(now, down_reason_, out);
@@ -427,6 +496,8 @@ void Machine::become_master(Time now, Reason reason, Effects& out) {
 void Machine::become_backup(Time now, Reason reason, Duration wait, Effects& out) {
     const State from = state_;
     state_ = State::backup;
+    expect_advert(now, Adverts::awaited, master_interval_);
+    notice_since_.reset();
     ready_ = false;
     master_.reset();
     lower_since_.reset();

@@ -50,6 +50,10 @@ std::string_view to_string(Reason reason) {
             return "failover";
         case Reason::resumed:
             return "resumed";
+        case Reason::yielded:
+            return "yielded";
+        case Reason::handed_over:
+            return "handed-over";
     }
     return "?";
 }

@@ -52,6 +52,7 @@ struct RouterStatus {
     Counters counters;
     std::optional<model::Multicast> multicast;  // absent: the router has `peers`
     bool sends_copies = false;                  // as master, it sends its adverts by unicast, too
+    Situation situation{};
 };
 
 inline constexpr std::size_t kMaxPeers = 16;

@@ -43,6 +43,8 @@
 //   - Late: if a machine did not run for so long that another router has probably taken over, it listens first. A
 //     master steps down and listens for one interval plus skew. A backup listens for the same time. A driver must
 //     pass on all received packets before it calls advance().
+//   - Veto, Yield and TakeOver are not in the RFC. Directors with a key use them to agree on one master. Every veto ends
+//     by itself, and a machine that gets none of the three is plain VRRP.
 //   - Restart: role() is all that the next process needs. resume() takes the place of Start there. The other routers
 //     notice nothing, unless the master was silent for so long that it is late.
 //
@@ -110,6 +112,8 @@ enum class Reason : std::uint8_t {
     held,             // the operator holds this router
     failover,         // the operator handed mastership over
     resumed,          // the previous lvsd process had this role
+    yielded,          // another director takes over, as agreed on the cluster link
+    handed_over,      // the master has yielded to this director
 };
 [[nodiscard]] std::string_view to_string(Reason reason);  // "master-down"
 
@@ -363,8 +367,37 @@ struct Release {};   // ends Hold and Failover
 struct Failover {};  // from the operator: step down now, and do not preempt the next master
 struct Promote {};   // sync group: all members are ready
 struct Demote {};    // sync group: another member left master
-using Input =
-    std::variant<Start, Stop, Received, SourceChanged, SetPriority, Adjust, Hold, Release, Failover, Promote, Demote>;
+// Replaces the last veto. The first two durations count from now.
+struct Veto {
+    Duration takeover{};        // the lack of adverts causes no takeover; any advert ends this
+    Duration preemption{};      // a master of lower priority stays, unless it has a penalty
+    bool is_strict = false;     // it stays with a penalty, too
+    Duration preempt_notice{};  // a preemption first waits this long for the master to yield
+    friend bool operator==(const Veto&, const Veto&) = default;
+};
+struct Yield {};     // step down without an advert of priority 0, which would call every backup
+struct TakeOver {};  // the master has yielded to this router
+using Input = std::variant<Start, Stop, Received, SourceChanged, SetPriority, Adjust, Hold, Release, Failover, Promote,
+                           Demote, Veto, Yield, TakeOver>;
+
+inline constexpr Duration kRestartVeto = std::chrono::seconds(30);  // a veto goes on for this long after resume()
+
+enum class Adverts : std::uint8_t {
+    awaited,  // it is no backup, or has only just become one
+    arrive,
+    overdue,  // none for one and a half intervals
+};
+
+// The facts of a Machine from which its director derives vetoes.
+struct Situation {
+    State state = State::initialize;
+    Adverts adverts = Adverts::awaited;
+    std::uint8_t priority = 0;
+    Duration interval{};  // the master's
+    bool held = false, preempt_suspended = false;
+    bool wants_to_preempt = false;  // it waits for Veto::preempt_notice
+    friend bool operator==(const Situation&, const Situation&) = default;
+};
 
 // Effects.
 struct SendAdvert {
@@ -426,6 +459,9 @@ struct Counters {
 struct Role {
     State state = State::initialize;
     bool preempt_suspended = false;
+    // Older versions have padding here, so only this unlikely value means that a veto is in force.
+    static constexpr std::uint16_t kVetoed = 0x9e37;
+    std::uint16_t takeover_veto = 0, preemption_veto = 0;
     Time last_sent{};     // only for a master
     Duration interval{};  // the interval in the master's last advert
     std::optional<IpAddress> master{};
@@ -476,7 +512,9 @@ public:
     // Since Failover, until it is master again.
     [[nodiscard]] bool preempt_suspended() const { return preempt_suspended_; }
     [[nodiscard]] Overrides overrides() const { return {held_, preempt_suspended_}; }
-    void inherit(Overrides former);  // before Start
+    [[nodiscard]] Situation situation() const;
+    [[nodiscard]] bool gets_vetoes() const { return gets_vetoes_; }  // only then do overdue adverts have a deadline()
+    void inherit(Overrides former);                                  // before Start
     [[nodiscard]] const Counters& counters() const { return counters_; }
     void count(Discard discard) { ++counters_.discarded[static_cast<std::size_t>(discard)]; }
 
@@ -492,6 +530,11 @@ private:
     void on(Time now, const Failover& input, Effects& out);
     void on(Time now, const Promote& input, Effects& out);
     void on(Time now, const Demote& input, Effects& out);
+    void on(Time now, const Veto& input, Effects& out);
+    void on(Time now, const Yield& input, Effects& out);
+    void on(Time now, const TakeOver& input, Effects& out);
+    void expect_advert(Time now, Adverts adverts, Duration interval);
+    [[nodiscard]] bool waits_for_yield(Time now);
 
     [[nodiscard]] bool acceptable(Time now, const Received& input);
     void receive_as_backup(Time now, const Received& input);
@@ -542,6 +585,14 @@ private:
     Time reply_after_{};
     Time last_{};
     Counters counters_;
+
+    bool gets_vetoes_ = false;
+    Veto veto_;
+    Time veto_since_{};
+    bool is_vetoed_ = false;  // backup: the master-down timer has expired, and timer_ waits for the end of the veto
+    Adverts adverts_ = Adverts::awaited;
+    Time overdue_at_{};
+    std::optional<Time> notice_since_;  // backup: since when it would preempt
 };
 
 // Whether a reload must stop the router and start it again. The new machine inherits the operator's hold and failover.

@@ -55,11 +55,20 @@ void Replica::note_member(Time now, const Member& member) {
     const auto is_replaced = [&](const Member& each) {
         return each.id != member.id && each.id != id_ && each.address == member.address && !peers_.contains(each.id);
     };
+    const auto interface_to = [this](const Member& each) {
+        const auto found = std::ranges::find(neighbors_, each, &Neighbor::member);
+        return found == neighbors_.end() ? std::string() : found->interface;
+    };
+    // A connection over a second network does not change the address by which a member is known.
+    const auto is_on_other_network = [&](const Member& each) {
+        const auto before = interface_to(each), after = interface_to(member);
+        return each.id == member.id && !before.empty() && !after.empty() && before != after;
+    };
     bool is_known = false;
     for (const auto& [id, added, each, blob] : shared().all<Member>()) {
         if (is_replaced(each))
             shared().erase_if<DueRevision>([&each](const auto& due) { return due.value.director == each.id; });
-        if (each == member)
+        if (each == member || is_on_other_network(each))
             is_known = true;
         else if (each.id == member.id || is_replaced(each))
             shared().erase(id);

@@ -48,8 +48,12 @@ void warn_of_losses(const state::Snapshot& snapshot) {
 }
 
 bool follow_others(const state::Snapshot& snapshot, const std::vector<std::string>& routers) {
-    const auto follows = [](const state::RouterInstance& instance) {
-        return instance.state == state::RouterState::backup && instance.master;
+    // If the adverts do not arrive, only the cluster link shows the new master.
+    const bool is_reported = std::ranges::any_of(snapshot.cluster.directors, [](const state::Peer& peer) {
+        return peer.state == state::PeerState::present && peer.routers != 0 && peer.masters == peer.routers;
+    });
+    const auto follows = [is_reported](const state::RouterInstance& instance) {
+        return instance.state == state::RouterState::backup && (instance.master || is_reported);
     };
     return std::ranges::all_of(snapshot.routers, [&](const state::Router& router) {
         return std::ranges::count(routers, router.name) == 0 || std::ranges::all_of(router.instances, follows);

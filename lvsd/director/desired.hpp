@@ -61,6 +61,12 @@ struct DesiredRouters {
     std::set<std::string> held;  // routers that start as held
 };
 
+struct Probes {                                             // find out which neighbors answer
+    std::map<std::string, std::set<IpAddress>> interfaces;  // with the hints of other directors
+    std::set<IpAddress> directors;                          // their own and their virtual addresses
+    friend bool operator==(const Probes&, const Probes&) = default;
+};
+
 struct ClusterSettings {
     std::string key;  // it can be ahead of Files::key
     cluster::LinkSettings link;
@@ -100,7 +106,10 @@ struct Desired {
     Versioned<std::map<std::string, model::TrackerResult>> trackers;  // for services and the self-check
     Versioned<std::set<std::string>> masters;                         // routers that are master of IPv4 here
     Versioned<announce::Exports> exports;
-    Versioned<std::vector<peers::Choice>> choices;  // for the cluster link
+    Versioned<std::vector<peers::Choice>> choices;        // for the cluster link
+    Versioned<std::vector<peers::Stance>> stances;        // likewise
+    Versioned<std::map<std::string, vrrp::Veto>> vetoes;  // by router; they count from the step that has set them
+    Versioned<Probes> probes;
     Versioned<std::optional<warden::WardenConfig>> warden;
     const Handoff* handoff = nullptr;  // for the state directory, and from `taking_over` on for the warden
 
@@ -158,7 +167,7 @@ struct RunChecks {
     std::vector<model::CheckId> ids;
 };
 struct Steer {
-    enum class Action : std::uint8_t { hold, release, failover };
+    enum class Action : std::uint8_t { hold, release, failover, yield, take_over };
     std::string router;
     Action action = Action::hold;
 };

@@ -17,7 +17,8 @@ bool is_input_of(const Input& input) {
 
 // It usually repeats known facts. Otherwise the generation or the deadline of its part shows the change.
 bool is_periodic(const Input& input) {
-    return is_input_of<CheckRun, CheckSkipped, HostFacts, CertificatesRead>(input);
+    return is_input_of<CheckRun, CheckSkipped, HostFacts, CertificatesRead, RoutersRead, ReachRead, peers::Partners>(
+        input);
 }
 
 // It needs a step, but the status shows only its consequences.
@@ -87,6 +88,9 @@ void Director::route(Time now, Input& input) {
         [&](SessionsListed&) { table_.on_listed(); },
         [&](vrrp::Event& event) { routers_.on_event(now, event); },
         [&](RoleRead& role) { routers_.on_role(now, role); },
+        [&](RoutersRead& read) { mastership_.on_routers(std::move(read)); },
+        [&](ReachRead& read) { mastership_.on_reach(std::move(read)); },
+        [&](peers::Partners& partners) { mastership_.on_partners(std::move(partners)); },
         [&](ConnectionsSent& sent) { routers_.on_sent(std::move(sent)); },
         [&](cluster::LinkEvent& event) { cluster_.on_event(now, event); },
         [&](ClusterStored& stored) { cluster_.on_stored(now, stored); },
@@ -170,6 +174,9 @@ void Director::derive(Time now, const Observed& observed) {
         health_.derive(now, observed);
         routes_.derive(now, observed);
         routers_.derive();
+        for (const auto& router : mastership_.leaving())
+            mastership_.let_go(now, router);
+        mastership_.derive(now);
     }
     reloader_.derive();
     cluster_.derive_store(now, out_.desired());

@@ -3,6 +3,7 @@
 // The input of the director (director.hpp). An Input is something that happened. Observed is how the drivers are now.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <variant>
@@ -16,6 +17,7 @@
 #include "lvsd/director/proxy/proxied_services.hpp"
 #include "lvsd/director/tls/certificates.hpp"
 #include "lvsd/director/tls/tls.hpp"
+#include "lvsd/peers/stance.hpp"
 #include "lvsd/proxy/move.hpp"
 #include "lvsd/runner/command.hpp"
 #include "vrrp/event.hpp"
@@ -106,6 +108,19 @@ struct RoleRead {  // after a takeover, or after events were lost
     Family family = Family::ipv4;
     bool is_master = false;
 };
+struct RouterSituation {
+    vrrp::Situation machine{};
+    bool is_one_way = false;  // it gets adverts only as unicast copies, and would send none itself
+    friend bool operator==(const RouterSituation&, const RouterSituation&) = default;
+};
+struct RoutersRead {  // after every change, once Desired::vetoes has a generation
+    std::map<std::pair<std::string, Family>, RouterSituation> routers;
+};
+struct ReachRead {  // answers Desired::probes, and comes again after every change
+    std::map<std::string, peers::Reach> interfaces;
+    std::map<std::string, std::vector<IpAddress>> hints;  // by interface, as in peers::Stance
+    friend bool operator==(const ReachRead&, const ReachRead&) = default;
+};
 struct Stored {  // the state directory has the handoff with this serial number, or refused it
     std::uint64_t serial = 0;
     std::string error;
@@ -115,10 +130,10 @@ struct ConnectionsSent {  // answers SendConnections
     std::string error;  // why a failover would break connections; empty: it would not
 };
 struct SessionsListed {};  // answers ListSessions
-using Input =
-    std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
-                 ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead, Stored,
-                 ConnectionsSent, SessionsListed, cluster::LinkEvent, FilesWritten, ClusterStored, AcmeReported>;
+using Input = std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
+                           ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead,
+                           RoutersRead, ReachRead, peers::Partners, Stored, ConnectionsSent, SessionsListed,
+                           cluster::LinkEvent, FilesWritten, ClusterStored, AcmeReported>;
 
 // The drivers have seen the Desired of the last step, and may still be working on it.
 struct Observed {

@@ -3,7 +3,8 @@
 // Decides which directors need the adverts of a virtual router by unicast.
 //
 // Hellos go to the multicast group of VRRP, so their absence shows a network that drops multicast before it matters.
-// Two masters show a network that drops only adverts. Backups decide, too, so the first advert of a new master has its
+// Two masters, or a living master whose adverts are missed, show a network that drops only adverts.
+// Backups decide, too, so the first advert of a new master has its
 // copies. Only evidence changes a decision: the loss of a director or of the channel does not.
 #include <algorithm>
 
@@ -39,6 +40,7 @@ Multicast Channel::multicast_of(const OwnRouter& router) const {
     for (const auto& known : known_) {
         if (known.member.state != PeerState::present || !known.sources.contains(router.id)) continue;
         if (known.is_second_master(router.id)) return Multicast::dropped;
+        if (router.is_overdue && misses_adverts_of(known)) return Multicast::dropped;
         // Adverts that arrive say more than hellos, but only about the master.
         const bool is_proved =
             router.multicast == Multicast::arrives && router.master == known.sources.at(router.id).first.address;

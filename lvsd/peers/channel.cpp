@@ -130,7 +130,8 @@ void Channel::tick(Time now, Effects& out) {
             member.since = now;
             out.notices.push_back({Notice::Kind::gone, member});
         }
-        known.forget_old(now);
+        known.forget_old(now, settings_.networks);
+        update_networks(known, out);
         if (known.forget_choices(now)) out.notices.push_back({Notice::Kind::changed, member});
         update_contests(now, known, out);
         compare(now, known, out);
@@ -138,6 +139,7 @@ void Channel::tick(Time now, Effects& out) {
     std::erase_if(candidates_, [now](const Candidate& one) { return now - one.since > kChallengeTimeout; });
     update_adverts(out);
     send_hellos(now, out);
+    find_networks(out);
     send_reports(now, out);
     if (!known_.empty() || !candidates_.empty() || !advert_senders_.empty()) lonely_ticks_ = 0;
     next_ = now + (++lonely_ticks_ > kEagerTicks ? kLonelyInterval : kInterval);
@@ -161,7 +163,9 @@ void Channel::receive(Time now, const Arrival& arrival, std::span<const std::uin
     if (settings_.key.empty() && !trusts(arrival)) return ignore(Ignored::stranger);
     const auto message = read(bytes, settings_.key);
     if (!message) {
-        if (message.error() == Ignored::authentication && new_key_ticks_ == 0 &&
+        const bool is_elsewhere =
+            arrival.is_multicast && !has_link(arrival.interface);  // other clusters are there, too
+        if (message.error() == Ignored::authentication && !is_elsewhere && new_key_ticks_ == 0 &&
             (known_.empty() || is_expected(arrival.source)))
             wrong_key_ = {arrival.source, now};
         return ignore(message.error());
@@ -243,8 +247,12 @@ void Channel::on_stranger(Time now, const Arrival& arrival, const Message& messa
         send_multicast_hellos(out);  // so that it knows at the end of the handshake whether multicast arrives
     }
     if (arrival.is_multicast && has_link(arrival.interface)) candidate->hellos[arrival.interface] = now;
-    if (candidate->challenged != Time{} && now - candidate->challenged < kHaste) return;
-    candidate->challenged = now;
+    if (candidate->challenged == Time{} || now - candidate->challenged >= kHaste) {
+        candidate->challenged = now;
+        candidate->interfaces.clear();
+    }
+    // Each network gets a challenge, because the first one may work in only one direction.
+    if (now < candidate->challenged || !candidate->interfaces.insert(arrival.interface).second) return;
     Message challenge;
     challenge.kind = Kind::challenge;
     challenge.to = message.from;
@@ -278,6 +286,8 @@ bool Channel::admit(Time now, const Arrival& arrival, const Message& message, Ef
         return false;
     }
     known->begin(message.from, message.nonce);
+    for (auto& path : known->member.paths)
+        path.since = now;
     known->common_id = common_id(arrival, message);
     known->foreign_since.reset();
     known->hellos = std::ranges::find(candidates_, message.from, &Candidate::session)->hellos;
@@ -326,6 +336,10 @@ void Channel::on_member(Time now, const Arrival& arrival, const Message& message
         out.notices.push_back({Notice::Kind::changed, member});
     if (message.kind == Kind::choices && message.counter == from.window.highest() && from.learn(now, message.choices))
         out.notices.push_back({Notice::Kind::changed, member});
+    if (message.kind == Kind::stances && !settings_.key.empty()) {
+        from.learn_stances(now, message);
+        out.has_stances = true;
+    }
     if (message.kind == Kind::bye) {
         from.session = 0;
         member.state = PeerState::stopped;
@@ -464,6 +478,7 @@ void Channel::send_report(Time now, std::uint64_t session, std::uint64_t nonce, 
     } while (done < all.size() && --left > 0);
     send_choices(session, path, parts, out);
     send_sources(session, path, parts, out);
+    if (nonce == 0) send_stances(stances_, session, path, out);
 }
 
 void Channel::send_choices(std::uint64_t session, const Path& path, std::size_t parts, Effects& out) {
@@ -497,7 +512,8 @@ void Channel::send_hellos(Time now, Effects& out) {
     Message hello;
     hello.ids = ids_for(0);
     for (const auto& known : known_)  // the other directors get reports, which a new session answers, too
-        if (known.session == 0) send(hello, known.best_path().address, known.best_path().interface, out);
+        for (const auto& path : known.member.paths)
+            if (known.session == 0) send(hello, path.address, path.interface, out);
     std::vector<IpAddress> targets;
     for (const auto* list : {&settings_.peers, &settings_.members, &advert_senders_})
         for (const auto& address : *list)

@@ -33,6 +33,7 @@ void Known::begin(std::uint64_t with_session, std::uint64_t with_nonce) {
     roles.clear();
     choices.clear();
     sources.clear();
+    stances.clear();
     ours = theirs = 0;
 }
 
@@ -44,7 +45,7 @@ void Known::record_arrival(Time now, const Arrival& arrival, bool is_answer) {
     member.last_seen = now;
     if (path == paths.end()) {
         if (paths.size() == kMaxPaths) paths.erase(std::ranges::min_element(paths, {}, &Path::last_seen));
-        path = paths.insert(paths.end(), {arrival.source, arrival.interface, {}, {}});
+        path = paths.insert(paths.end(), {arrival.source, arrival.interface, {}, {}, now});
     }
     path->last_seen = now;
     if (is_answer) path->answered = now;
@@ -108,11 +109,26 @@ bool Known::forget_choices(Time now) {
     return std::erase_if(choices, [now](const auto& entry) { return now - entry.second.second > kSilence; }) != 0;
 }
 
-void Known::forget_old(Time now) {
+void Known::learn_stances(Time now, const Message& message) {
+    addresses = message.addresses;
+    stances_seen = now;
+    for (const auto& stance : message.stances) {
+        if (stances.size() == kMaxRoles && !stances.contains(stance.group)) continue;
+        auto& known = stances[stance.group];
+        if (message.counter > known.counter) known = {stance, now, message.counter};
+    }
+}
+
+void Known::forget_old(Time now, std::span<const Network> networks) {
+    std::erase_if(stances, [this](const auto& entry) { return member.last_seen - entry.second.last_seen > kSilence; });
     std::erase_if(roles, [now](const RemoteRole& role) { return now - role.last_seen > kForget; });
     std::erase_if(sources, [now](const auto& entry) { return now - entry.second.second > kSilence; });
     const auto newest = best_path();
-    std::erase_if(member.paths, [&](const Path& path) { return now - path.last_seen > kForget && path != newest; });
+    std::erase_if(member.paths, [&](const Path& path) {
+        const bool is_configured = std::ranges::count(addresses, path.address) != 0 &&
+                                   std::ranges::count(networks, path.interface, &Network::interface) != 0;
+        return now - path.last_seen > kForget && path != newest && !is_configured;
+    });
 }
 
 const Path& Known::best_path() const {

@@ -4,7 +4,9 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "lvsd/peers/message.hpp"
@@ -29,6 +31,11 @@ struct Known {
         Role role;
         Time last_seen{};
     };
+    struct RemoteStance {
+        Stance stance;
+        Time last_seen{};
+        std::uint64_t counter = 0;  // messages on two networks overtake each other
+    };
     struct Contest {
         std::uint64_t router = 0;
         Time since{};
@@ -43,7 +50,10 @@ struct Known {
     std::vector<RemoteRole> roles;      // by router
     std::map<std::uint64_t, std::pair<Choice, Time>> choices;        // by service, with the time of the last message
     std::map<std::uint64_t, std::pair<AdvertSource, Time>> sources;  // by router, likewise
-    std::map<std::string, Time> hellos;  // by our interface: when the last one arrived by multicast
+    std::map<std::string, Time> hellos;             // by our interface: when the last one arrived by multicast
+    std::map<std::uint64_t, RemoteStance> stances;  // by group
+    Time stances_seen{};
+    std::vector<IpAddress> addresses;  // as it last reported them
     std::vector<Contest> contests;
     bool is_contested = false;  // both are masters for longer than kContest, and the notice was sent
 
@@ -60,8 +70,9 @@ struct Known {
     bool learn(Time now, std::span<const Choice> reported);        // true: one has changed
     bool learn(Time now, std::span<const AdvertSource> reported);  // true: one has changed
     bool forget_choices(Time now);                                 // true: one was not repeated for kSilence
-    void forget_old(Time now);
-    [[nodiscard]] const Path& best_path() const;                          // the path that was heard most recently
+    void learn_stances(Time now, const Message& message);
+    void forget_old(Time now, std::span<const Network> networks);  // a path stays while both ends have their addresses
+    [[nodiscard]] const Path& best_path() const;                   // the path that was heard most recently
     [[nodiscard]] bool lacks_hellos(const std::string& interface) const;  // its unicast arrives, but not its multicast
     [[nodiscard]] bool is_second_master(std::uint64_t router) const;      // it has said so again since both are master
     // Updates `contests`. True: a report has confirmed one of them at least kContest after it began.
@@ -73,6 +84,7 @@ struct Candidate {
     std::uint64_t nonce = 0;
     Time since{}, challenged{};
     std::map<std::string, Time> hellos{};  // as in Known
+    std::set<std::string> interfaces{};    // each has had a challenge since `challenged`
 };
 
 }  // namespace lvs::peers

@@ -22,6 +22,8 @@ struct Body {  // the members of a Message that follow its header, as far as its
     std::vector<Choice> choices;
     std::vector<AdvertSource> sources;
     std::optional<bool> is_final;
+    std::vector<Stance> stances;
+    std::vector<IpAddress> addresses;
 };
 
 }  // namespace lvs::peers
@@ -40,7 +42,9 @@ LVS_PROTO_FIELDS(peers::Sums::Sum, count, hash);
 LVS_PROTO_FIELDS(peers::Sums, below, first);
 LVS_PROTO_FIELDS(peers::Choice, service, server, rank);
 LVS_PROTO_FIELDS(peers::AdvertSource, router, address, multicast);
-LVS_PROTO_FIELDS(peers::Body, ids, is_mutual, report, branch, sums, choices, sources, is_final);
+LVS_PROTO_FIELDS(peers::Stance, group, vrid, is_master, is_ready, is_behind, priority, handicap, misses_adverts,
+                 is_missed, cuts, reach, pools, unserved, drain_time, wants_to_preempt, successor, hints);
+LVS_PROTO_FIELDS(peers::Body, ids, is_mutual, report, branch, sums, choices, sources, is_final, stances, addresses);
 
 }  // namespace lvs::protobuf
 
@@ -100,7 +104,22 @@ void limit(Report& report) {
     limit_text(report.announcing.addresses, has_room ? kMaxAnnounced : 0);
 }
 
+void limit(std::vector<Stance>& stances) {
+    std::size_t size = 0, count = 0;
+    for (auto& stance : stances) {
+        limit_size(stance.unserved, kMaxUnserved);
+        stance.reach = std::min(stance.reach, Reach::gateway);
+        stance.drain_time = std::min<Duration>(stance.drain_time, std::chrono::minutes(1));
+        limit_size(stance.hints, kMaxHints);
+        size += max_size_of(stance);
+        if (size <= kRoomForStances) ++count;
+    }
+    limit_size(stances, count);
+}
+
 void limit(Body& body) {
+    limit(body.stances);
+    limit_size(body.addresses, kMaxNetworks);
     limit_size(body.ids, kIdsPerMessage);
     limit_size(body.choices, kChoicesPerMessage);
     limit_size(body.sources, kSourcesPerMessage);
@@ -148,6 +167,10 @@ std::string write_body(const Message& message) {
         case Kind::sources:
             body.sources = message.sources;
             break;
+        case Kind::stances:
+            body.stances = message.stances;
+            body.addresses = message.addresses;
+            break;
     }
     limit(body);
     return protobuf::encode<pb::Body>(body);
@@ -164,6 +187,8 @@ bool read_body(std::span<const std::uint8_t> bytes, Message& out) {
     if (body->sums) out.sums = std::move(*body->sums);
     out.choices = std::move(body->choices);
     out.sources = std::move(body->sources);
+    out.stances = std::move(body->stances);
+    out.addresses = std::move(body->addresses);
     out.is_final = body->is_final.value_or(false);
     out.branch = body->branch.value_or(Branch{});
     if (out.branch.digits > 16) return false;

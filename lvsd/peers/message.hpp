@@ -35,6 +35,10 @@ inline constexpr std::size_t kRolesPerMessage = 32;
 inline constexpr std::size_t kIdsPerMessage = 8;
 inline constexpr std::size_t kChoicesPerMessage = 52;
 inline constexpr std::size_t kSourcesPerMessage = 37;
+inline constexpr std::size_t kRoomForStances = kMaxMessage - kHeader - 18 * kMaxNetworks;
+[[nodiscard]] inline std::size_t max_size_of(const Stance& stance) {  // bytes in a message
+    return 84 + stance.unserved.size() + 19 * stance.hints.size();
+}
 
 enum class Kind : std::uint8_t {
     hello = 1,      // announces the sender
@@ -45,6 +49,7 @@ enum class Kind : std::uint8_t {
     bye = 6,        // the sender's lvsd stops
     choices = 7,    // follows a report, which has no room for them
     sources = 8,    // likewise
+    stances = 9,    // likewise, and at once after a change; only with a key
 };
 
 struct Message {
@@ -62,6 +67,8 @@ struct Message {
     std::vector<Choice> choices{};        // at most kChoicesPerMessage
     std::vector<AdvertSource> sources{};  // at most kSourcesPerMessage
     bool is_final = false;                // in a bye: this is no restart, so the sender's connections end
+    std::vector<Stance> stances{};        // they fit into kRoomForStances
+    std::vector<IpAddress> addresses{};   // with stances: the sender's Settings::networks
     friend bool operator==(const Message&, const Message&) = default;
 };
 

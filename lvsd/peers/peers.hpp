@@ -14,6 +14,9 @@
 // the configured peers, to Settings::members, to the senders of VRRP adverts and to directors that have stopped. All else
 // is unicast, on every network on which two directors hear each other.
 //
+// With a key, directors also tell each other their addresses, and so find every network that they share. They send their
+// stances (stance.hpp), from which they agree on one master.
+//
 // Adverts by unicast. For each virtual router a director reports the source address of its adverts, and whether multicast
 // reaches it. From that, adverts.cpp decides which directors need a copy of the adverts.
 //
@@ -31,7 +34,7 @@
 //
 // Files: channel.cpp (the machine), member.cpp (what is known of one director), message.cpp (its bytes), config_digest.cpp
 // (finds the setting in which two configurations differ), bulk_sync.cpp (a director that joins gets the connections),
-// adverts.cpp (who needs adverts by unicast).
+// adverts.cpp (who needs adverts by unicast), stances.cpp (stances and shared networks).
 // The Channel is pure: no clock, no socket, no thread.
 // io/driver.hpp has the socket and the timer.
 #pragma once
@@ -51,6 +54,7 @@
 #include "lvsd/model/states.hpp"
 #include "lvsd/model/unicast_adverts.hpp"
 #include "lvsd/peers/config_digest.hpp"
+#include "lvsd/peers/stance.hpp"
 
 namespace lvs::peers {
 
@@ -123,6 +127,7 @@ struct OwnRouter {         // a running virtual router of this director that has
     IpAddress source;
     model::Multicast multicast = model::Multicast::unknown;  // by the adverts that it has received
     std::optional<IpAddress> master{};                       // the source of the adverts that it follows
+    bool is_overdue = false;                                 // as a backup it gets no adverts
     friend bool operator==(const OwnRouter&, const OwnRouter&) = default;
 };
 struct AdvertSource {  // the part of it that the others get
@@ -159,6 +164,7 @@ struct Path {  // how a director is reached
     std::string interface;
     Time last_seen{};
     Time answered{};  // when the director last confirmed that it hears us on this path
+    Time since{};     // when it was found, or the director last started
     friend bool operator==(const Path&, const Path&) = default;
 };
 
@@ -175,6 +181,7 @@ struct Member {  // another director
     std::optional<Difference> difference;  // between the configurations; absent: none, or not found yet
     bool differs = false;                  // it has another configuration; one old report does not set this
     bool is_final = false;                 // with `stopped`: it was no restart, so its connections have ended
+    std::set<std::string> lost{};          // as in Partner; only with a key
 };
 
 // Why a datagram was not used.
@@ -197,6 +204,13 @@ struct Link {  // an interface to send hellos on
     friend auto operator<=>(const Link&, const Link&) = default;
 };
 
+inline constexpr std::size_t kMaxNetworks = 16;
+struct Network {  // an address of this director
+    std::string interface;
+    Prefix address;
+    friend bool operator==(const Network&, const Network&) = default;
+};
+
 struct Settings {
     std::string key;               // empty: not authenticated
     std::vector<Link> links;       // the interfaces of the virtual routers
@@ -205,6 +219,7 @@ struct Settings {
     std::vector<std::uint64_t> ids{};
     std::vector<IpAddress> members{};   // they get hellos as `peers` do, but are never unanswered()
     std::set<std::uint64_t> removed{};  // Report::id of directors that an operator has removed from the cluster
+    std::vector<Network> networks{};    // only with a key; at most kMaxNetworks
     friend bool operator==(const Settings&, const Settings&) = default;
 };
 
@@ -236,6 +251,7 @@ struct Notice {  // an event that concerns another director
 struct Effects {
     std::vector<Datagram> send;
     std::vector<Notice> notices;
+    bool has_stances = false;  // some have arrived
 };
 
 struct Arrival {
@@ -265,6 +281,7 @@ public:
     // Sets this director's choices, at most model::kMaxChoices, and sends them if they have changed.
     void set_choices(Time now, std::vector<Choice> choices, Effects& out);
     void set_routers(Time now, std::vector<OwnRouter> routers, Effects& out);
+    void set_stances(std::vector<Stance> stances, Effects& out);  // sends the changed ones at once
     void receive(Time now, const Arrival& arrival, std::span<const std::uint8_t> bytes, Effects& out);
     // Call it at next(), after passing all pending datagrams to receive().
     void tick(Time now, Effects& out);
@@ -272,6 +289,7 @@ public:
     void leave(Time now, Effects& out, bool is_final = false);  // as Member::is_final
 
     [[nodiscard]] std::vector<Member> members() const;
+    [[nodiscard]] Partners partners() const;  // none without a key
     // For each service the choice with the highest rank among the present directors, sorted by service. A change causes
     // the notice `changed`.
     [[nodiscard]] std::vector<RemoteChoice> choices() const;
@@ -310,6 +328,10 @@ private:
                      Effects& out);
     void send_choices(std::uint64_t session, const Path& path, std::size_t parts, Effects& out);
     void send_sources(std::uint64_t session, const Path& path, std::size_t parts, Effects& out);
+    void send_stances(std::span<const Stance> stances, std::uint64_t session, const Path& path, Effects& out);
+    void find_networks(Effects& out);
+    void update_networks(Known& known, Effects& out) const;
+    [[nodiscard]] bool misses_adverts_of(const Known& known) const;
     void send_reports(Time now, Effects& out);
     void send_reports_soon(Time now, Effects& out);
     void send_multicast_hellos(Effects& out);
@@ -323,6 +345,7 @@ private:
     std::shared_ptr<const ConfigDigest> digest_;
     Report report_;
     std::vector<Choice> choices_;
+    std::vector<Stance> stances_;  // sorted by group
     std::vector<OwnRouter> routers_;
     std::vector<AdvertSource> sources_;
     std::vector<model::AdvertMember> advert_members_;

@@ -303,10 +303,17 @@ private:
 
     void add_unserved(const Service& service, const std::string& route, const std::string& why) {
         if (!count(AlertKind::service_down)) return;
+        auto command = "lvsctl status " + service.name;
+        const auto peers = snapshot_.cluster.peers();
+        const auto better = std::ranges::find_if(peers, [this](const Peer& peer) {
+            return peer.ready && peer.same_config && peer.routers != 0 && peer.masters == 0 &&
+                   peer.servers_up > snapshot_.daemon.totals.servers_up;
+        });
+        if (better != peers.end()) command += fmt::format("  # {} sees more servers: lvsctl switchover", better->name);
         add(AlertKind::service_down, service.state >= ServiceState::sorry ? service.since : WallTime{},
             fmt::format("service {} has no server for {} clients{}", service.name, route.empty() ? "its" : "the",
                         route),
-            why, "lvsctl status " + service.name);
+            why, command);
     }
 
     void check_server(const Service& service, const Server& server) {

@@ -18,6 +18,8 @@ enum class Cause : std::uint8_t {
     other_config,
     other_tables,
     other_key,
+    network_lost,  // subject: the interface
+    adverts_lost,
     cluster_link,  // subject: the address that does not answer, if it is only one
     clone,
     replication,

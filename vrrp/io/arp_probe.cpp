@@ -50,14 +50,16 @@ Result<void> ArpProbeSocket::open() {
     return {};
 }
 
-void ArpProbeSocket::ask(const std::string& interface, const IpAddress& address) const {
+void ArpProbeSocket::ask(const std::string& interface, const IpAddress& address, const IpAddress& sender) const {
+    constexpr std::ptrdiff_t kSenderOffset = 28;
     const auto index = interface_index(interface);
     ifreq request{};
     interface.copy(request.ifr_name, IFNAMSIZ - 1);
     if (index == 0 || ::ioctl(fd_.get(), SIOCGIFHWADDR, &request) != 0) return;
     Mac mac{};
     std::memcpy(mac.data(), request.ifr_hwaddr.sa_data, mac.size());
-    const auto frame = encode_arp_probe(mac, address);
+    auto frame = encode_arp_probe(mac, address);
+    std::ranges::copy(sender.bytes().first(4), frame.begin() + kSenderOffset);
     sockaddr_ll to{};
     to.sll_family = AF_PACKET;
     to.sll_ifindex = static_cast<int>(index);

@@ -23,7 +23,8 @@ public:
     [[nodiscard]] Result<void> open();
     [[nodiscard]] int fd() const { return fd_.get(); }
     // Sends an ARP probe for the address on this interface. Does nothing if there is no such interface.
-    void ask(const std::string& interface, const IpAddress& address) const;
+    // With a `sender` it is an ordinary request.
+    void ask(const std::string& interface, const IpAddress& address, const IpAddress& sender = {}) const;
     // Returns the next claim of another host, or nothing when none is waiting.
     [[nodiscard]] std::optional<Received> next() const;
 

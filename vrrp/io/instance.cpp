@@ -219,6 +219,9 @@ void Instance::perform(Time now) {
     effects_.clear();
     for (const auto& effect : effects)
         std::visit([&](const auto& one) { on(now, one); }, effect);
+    if (!core_.machine.gets_vetoes()) return;
+    const auto situation = core_.machine.situation();
+    if (std::exchange(situation_, situation) != situation) core_.host.wake_owner();
 }
 
 void Instance::on(Time now, const SendAdvert& effect) {
@@ -328,6 +331,7 @@ RouterStatus Instance::status() const {
     status.counters = core_.machine.counters();
     if (channel_.policy().peers.empty()) status.multicast = channel_.unicast().multicast(core_.machine.state());
     status.sends_copies = std::ranges::any_of(channel_.unicast().members(), &Unicast::Destination::needs_copies);
+    status.situation = core_.machine.situation();
     return status;
 }
 

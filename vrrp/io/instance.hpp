@@ -104,6 +104,7 @@ private:
     Peers peers_{core_, placement_, reporter_};
 
     Effects effects_;
+    Situation situation_;    // when the owner was last woken for it
     std::uint32_t ups_ = 0;  // how often the interface came up
     Verdict verdict_;        // from its own trackers and the trackers of its group
     Duration latest_advert_{};

@@ -145,6 +145,11 @@ public:
     void hold(const std::string& router);
     void release(const std::string& router);
     void failover(const std::string& router);
+    // The decisions of the directors (vrrp.hpp). The first two also apply to the router's sync group. Once a router has
+    // got a veto, each change of its RouterStatus::situation makes event_fd() readable.
+    void yield(const std::string& router);
+    void take_over(const std::string& router);
+    void set_vetoes(const std::map<std::string, Veto>& by_router);
     // A master sends gratuitous ARP and neighbour advertisements as after a takeover.
     void send_garp(const std::string& router);
 

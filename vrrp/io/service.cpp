@@ -187,6 +187,22 @@ void VrrpService::set_members(const std::vector<model::AdvertMember>& members) {
     impl_->send(std::move(command));
 }
 
+void VrrpService::set_vetoes(const std::map<std::string, Veto>& by_router) {
+    if (!impl_->running()) return;
+    auto command = std::make_unique<Command>();
+    command->kind = Command::Kind::vetoes;
+    for (const auto& [router, veto] : by_router)
+        if (const auto id = impl_->ids.find(router); id != impl_->ids.end())
+            command->vetoes.emplace_back(id->second, veto);
+    impl_->send(std::move(command));
+}
+
+void VrrpService::yield(const std::string& router) {
+    impl_->steer(router, Command::Kind::yield);
+}
+void VrrpService::take_over(const std::string& router) {
+    impl_->steer(router, Command::Kind::take_over);
+}
 void VrrpService::hold(const std::string& router) {
     impl_->steer(router, Command::Kind::hold);
 }

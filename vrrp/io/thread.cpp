@@ -392,6 +392,12 @@ void VrrpThread::carry_out(Command& command) {
             return steer(now, command.router, Release{});
         case Command::Kind::failover:
             return steer(now, command.router, Failover{});
+        case Command::Kind::yield:
+            return steer(now, command.router, Yield{});
+        case Command::Kind::take_over:
+            return steer(now, command.router, TakeOver{});
+        case Command::Kind::vetoes:
+            return set_vetoes(command);
         case Command::Kind::garp:
             for (const auto family : {Family::ipv4, Family::ipv6})
                 if (const auto found = instances_.find({command.router, family}); found != instances_.end()) {
@@ -427,6 +433,16 @@ void VrrpThread::set_members(const Command& command) {
         found->second->set_member(now_, member);
         after(*found->second);
     }
+}
+
+void VrrpThread::set_vetoes(const Command& command) {
+    for (const auto& [id, veto] : command.vetoes)
+        for (const auto family : {Family::ipv4, Family::ipv6}) {
+            const auto found = instances_.find({id, family});
+            if (found == instances_.end()) continue;
+            found->second->steer(now_, veto);
+            after(*found->second);
+        }
 }
 
 void VrrpThread::apply(Command& command) {

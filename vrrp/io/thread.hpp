@@ -24,6 +24,9 @@ struct Command {
         hold,
         release,
         failover,
+        yield,
+        take_over,
+        vetoes,
         garp,
         garp_rate,
         members,
@@ -36,11 +39,12 @@ struct Command {
     std::vector<model::Tracker> trackers;                                // apply
     std::set<std::uint32_t> held;                                        // apply
     std::map<std::string, bool> known;                                   // apply
-    std::uint32_t router = 0;                                            // hold, release, failover, garp
+    std::uint32_t router = 0;                                            // from hold to take_over, garp
     std::string tracker;                                                 // tracker
     bool good = false;                                                   // tracker
     std::uint32_t rate = 0, burst = 0;                                   // garp_rate
     std::vector<std::pair<std::uint32_t, model::AdvertMember>> members;  // members
+    std::vector<std::pair<std::uint32_t, Veto>> vetoes;                  // vetoes
     std::promise<Snapshot> answer;                                       // snapshot
     std::unique_ptr<Command> next;
 };
@@ -84,6 +88,7 @@ private:
     void take_commands();
     void carry_out(Command& command);
     void set_members(const Command& command);
+    void set_vetoes(const Command& command);
     void apply(Command& command);
     void drop_missing(const std::vector<std::pair<std::uint32_t, Router>>& routers);
     void apply_one(std::uint32_t id, Family family, const Router& router, bool starts_held);

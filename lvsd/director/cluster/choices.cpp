@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lvsd/base/hash.hpp"
+#include "lvsd/director/addresses/router_groups.hpp"
 #include "lvsd/engine/convert.hpp"
 
 namespace lvs::director {
@@ -15,22 +16,6 @@ constexpr Duration kListenForChoices = std::chrono::seconds(1), kListenInHandsha
 
 std::uint64_t link_id(const Endpoint& server) {
     return hash_of(to_string(server));
-}
-
-// If no router has an address of the service, as with a firewall mark, any router may bring its clients.
-std::vector<std::string> holders_of(const model::Config& config, const model::VirtualService& service) {
-    if (service.active == model::Active::master) return {service.router};
-    std::vector<std::string> out, all;
-    const auto addresses = addresses_of(service);
-    for (const auto& router : config.routers) {
-        const auto is_ours = [&addresses](const Prefix& each) {
-            return std::ranges::count(addresses, each.address, &Endpoint::address) != 0;
-        };
-        all.push_back(router.name);
-        if (std::ranges::any_of(router.addresses, is_ours) || std::ranges::any_of(router.excluded, is_ours))
-            out.push_back(router.name);
-    }
-    return out.empty() && service.announce == model::Announce::never ? all : out;
 }
 
 const peers::RemoteChoice* find_choice(const RemoteChoices& remote, std::uint64_t service) {

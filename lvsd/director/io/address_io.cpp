@@ -3,6 +3,8 @@
 
 #include <fmt/core.h>
 
+#include <utility>
+
 #include "lvsd/director/status/event_of.hpp"
 #include "lvsd/runtime/route.hpp"
 
@@ -17,9 +19,10 @@ AddressIo::AddressIo(asio::io_context& loop, const Options& options, warden::Han
                 .on_events_lost = [this](std::uint64_t count) { on_events_lost(count); },
                 .on_tracker = [this](const auto& tracker,
                                      const auto& result) { callbacks_.emit(event_of(tracker, result)); },
-                .on_change = callbacks.on_change}),
+                .on_change = [this] { on_routers_changed(); }}),
       conflicts_(loop, callbacks.emit, [this](const std::string& router) { routers_.send_garp(router); }),
-      exports_(loop, callbacks.emit) {}
+      exports_(loop, callbacks.emit),
+      prober_(loop, callbacks.handle) {}
 
 Result<void> AddressIo::start(const model::Config& config) {
     if (store_.is_pending()) return {};
@@ -38,6 +41,37 @@ void AddressIo::reconcile_routers(const DesiredRouters& desired, const TrackerRe
     applied_ = needs_start ? routers_.start(store_.roles()) : Result<void>();
     if (applied_) applied_ = routers_.reconcile(desired, results);
     if (!applied_) callbacks_.emit(router_problem(applied_.error()));
+    reads_situations_ = false;
+}
+
+void AddressIo::set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes) {
+    routers_.set_vetoes(vetoes);
+    if (!std::exchange(reads_situations_, true)) read_situations();
+}
+
+void AddressIo::set_advert_members(const std::vector<model::AdvertMember>& members) {
+    if (routers_.set_members(members)) read_situations();
+}
+
+void AddressIo::on_routers_changed() {
+    read_situations();
+    callbacks_.on_change();
+}
+
+void AddressIo::read_situations() {
+    if (!reads_situations_ || !routers_run()) return;
+    const auto found = routers_.service()->snapshot();
+    RoutersRead read;
+    for (const auto& router : found.routers) {
+        const bool is_one_way = router.multicast == model::Multicast::dropped && !router.sends_copies;
+        read.routers[{router.name, router.family}] = {router.situation, is_one_way};
+    }
+    callbacks_.handle(std::move(read));
+}
+
+void AddressIo::stop_routers() {
+    routers_.stop();
+    prober_.reconcile({});
 }
 
 std::optional<vrrp::Snapshot> AddressIo::read_routers() const {

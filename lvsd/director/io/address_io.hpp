@@ -6,6 +6,7 @@
 // Owner: the main loop. Thread: the loop.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -14,6 +15,7 @@
 #include "lvsd/director/io/callbacks.hpp"
 #include "lvsd/director/io/drivers/conflict_detector.hpp"
 #include "lvsd/director/io/drivers/exports.hpp"
+#include "lvsd/director/io/drivers/neighbor_prober.hpp"
 #include "lvsd/director/io/drivers/routers.hpp"
 #include "lvsd/director/io/run.hpp"
 #include "lvsd/director/loop/drivers.hpp"
@@ -36,7 +38,9 @@ public:
         routers_.set_results(desired, results);
     }
     void set_masters(const std::set<std::string>& masters) override { conflicts_.set_masters(masters); }
-    void set_advert_members(const std::vector<model::AdvertMember>& members) override { routers_.set_members(members); }
+    void set_advert_members(const std::vector<model::AdvertMember>& members) override;
+    void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes) override;
+    void reconcile_probes(const Probes& probes) override { prober_.reconcile(probes); }
     void read_roles() override;
     void reconcile_exports(const announce::Exports& exports, Duration repair_interval) override {
         exports_.reconcile(exports, repair_interval);
@@ -44,7 +48,7 @@ public:
     void carry_out(const Steer& steer) override { routers_.steer(steer); }
     void carry_out(const SendGarp& garp) override { routers_.send_garp(garp.router); }
     void detach_addresses() override;
-    void stop_routers() override { routers_.stop(); }
+    void stop_routers() override;
 
     void poll();  // call it every second
     void repair_exports() { exports_.repair(); }
@@ -58,6 +62,8 @@ public:
 
 private:
     void on_events_lost(std::uint64_t count);
+    void on_routers_changed();
+    void read_situations();
 
     warden::HandoffStore& store_;
     LoopCallbacks callbacks_;
@@ -65,6 +71,8 @@ private:
     Result<void> applied_;  // the last reconcile_routers()
     ConflictDetector conflicts_;
     ExportDriver exports_;
+    NeighborProber prober_;
+    bool reads_situations_ = false;  // since the first vetoes for these routers
     preflight::UnassignedAddresses unassigned_;
 };
 

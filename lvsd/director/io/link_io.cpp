@@ -11,7 +11,8 @@ namespace lvs::director {
 LinkIo::LinkIo(asio::io_context& loop, const Options& options, const LoopCallbacks& callbacks,
                std::function<OwnState()> read_own)
     : read_own_(std::move(read_own)),
-      channel_(loop, options.state_dir, options.name, {.emit = callbacks.emit, .on_change = callbacks.on_change}),
+      channel_(loop, options.state_dir, options.name,
+               {.emit = callbacks.emit, .on_change = callbacks.on_change, .handle = callbacks.handle}),
       replication_(loop, options.link_path,
                    {.on_event = callbacks.handle,
                     .on_change = callbacks.on_change,

@@ -69,6 +69,8 @@ public:
     virtual void set_tracker_results(const DesiredRouters& routers, const TrackerResults& results) = 0;
     virtual void set_masters(const std::set<std::string>& routers) = 0;
     virtual void set_advert_members(const std::vector<model::AdvertMember>& members) = 0;
+    virtual void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes) = 0;
+    virtual void reconcile_probes(const Probes& probes) = 0;
     virtual void read_roles() = 0;  // sends a RoleRead for each router
     virtual void reconcile_exports(const announce::Exports& exports, Duration repair_interval) = 0;
     virtual void carry_out(const Steer& steer) = 0;
@@ -84,6 +86,7 @@ public:
     virtual void configure_links(const Desired& desired) = 0;
     virtual void reconcile_links(const ClusterSettings& settings) = 0;
     virtual void set_choices(const std::vector<peers::Choice>& choices) = 0;
+    virtual void set_stances(const std::vector<peers::Stance>& stances) = 0;
     [[nodiscard]] virtual const std::vector<model::AdvertMember>& advert_members() const = 0;
     virtual void carry_out(cluster::LinkCommand& command) = 0;
     virtual void stop_links(bool is_final) = 0;  // final: no lvsd follows, so the connections end

@@ -60,9 +60,12 @@ Loop::Generations Loop::generations_of(const Desired& desired) {
     out.masters = desired.masters.generation;
     out.cluster = desired.cluster.generation;
     out.choices = desired.choices.generation;
+    out.stances = desired.stances.generation;
     if (desired.phase < Phase::serving) return out;
     out.routers = desired.routers.generation;
     out.trackers = desired.trackers.generation;
+    out.vetoes = desired.vetoes.generation;
+    out.probes = desired.probes.generation;
     return out;
 }
 
@@ -77,6 +80,8 @@ void Loop::reconcile() {
             reconcile_routers();
         else if (next.trackers != applied_.trackers)
             drivers_.addresses.set_tracker_results(desired_.routers.value, desired_.trackers.value);
+        if (next.vetoes != applied_.vetoes) drivers_.addresses.set_vetoes(desired_.vetoes.value);
+        if (next.probes != applied_.probes) drivers_.addresses.reconcile_probes(desired_.probes.value);
         drivers_.addresses.set_advert_members(drivers_.links.advert_members());
     }
     if (desired_.is_ending() && !has_stopped()) stop_drivers();
@@ -104,6 +109,7 @@ void Loop::reconcile_running(const Generations& next) {
     if (next.moves != applied_.moves) drivers_.proxy.set_moves(desired_.moves.value);
     if (next.masters != applied_.masters) drivers_.addresses.set_masters(desired_.masters.value);
     if (next.choices != applied_.choices) drivers_.links.set_choices(desired_.choices.value);
+    if (next.stances != applied_.stances) drivers_.links.set_stances(desired_.stances.value);
     if (next.phase != applied_.phase) drivers_.ipvs.on_phase();
 }
 

@@ -199,7 +199,8 @@ std::vector<peers::OwnRouter> own_routers_of(const model::Config& config, const 
     for (const auto& router : vrrp.routers)
         if (router.source && router.multicast)
             out.push_back({peers::router_id(router.vrid.value(), lowest[{router.name, router.family}]), router.name,
-                           router.interface, *router.source, *router.multicast, router.master});
+                           router.interface, *router.source, *router.multicast, router.master,
+                           router.situation.adverts == vrrp::Adverts::overdue});
     return out;
 }
 

@@ -39,8 +39,12 @@ struct Driver::Port {
     asio::posix::stream_descriptor watched;
 };
 
-Driver::Driver(asio::io_context& loop, Notify notify)
-    : loop_(loop), notify_(std::move(notify)), channel_(new_session()), timer_(loop) {}
+Driver::Driver(asio::io_context& loop, Notify notify, std::function<void()> on_partners)
+    : loop_(loop),
+      notify_(std::move(notify)),
+      on_partners_(std::move(on_partners)),
+      channel_(new_session()),
+      timer_(loop) {}
 Driver::~Driver() = default;
 
 void Driver::configure(Settings settings, std::uint16_t port) {
@@ -67,6 +71,12 @@ void Driver::set_choices(std::vector<Choice> choices) {
     arm();
 }
 
+void Driver::set_stances(std::vector<Stance> stances) {
+    Effects effects;
+    channel_.set_stances(std::move(stances), effects);
+    if (is_running_) carry_out(effects);
+}
+
 void Driver::set_routers(std::vector<OwnRouter> routers) {
     if (!is_running_) return;
     Effects effects;
@@ -83,6 +93,7 @@ void Driver::stop(bool is_final) {
     carry_out(effects);
     timer_.cancel();
     ports_.clear();
+    if (on_partners_) on_partners_();
 }
 
 // Opens the socket on first use, because a machine may have no IPv6.
@@ -111,15 +122,18 @@ void Driver::watch(const std::shared_ptr<Port>& port) {
 }
 
 void Driver::read(Port& port, std::size_t max) {
+    bool has_news = false;
     for (std::size_t i = 0; i < max; ++i) {
         const auto datagram = port.socket.receive();
-        if (!datagram) return;
+        if (!datagram) break;
         Effects effects;
         channel_.receive(monotonic_now(),
                          {datagram->source, name_of(datagram->interface), datagram->hops, datagram->is_multicast},
                          datagram->bytes, effects);
         carry_out(effects);
+        has_news = has_news || effects.has_stances || !effects.notices.empty();
     }
+    if (has_news && on_partners_) on_partners_();
 }
 
 void Driver::carry_out(const Effects& effects) {
@@ -146,6 +160,12 @@ void Driver::on_timer() {
     for (const auto& link : settings_.links)
         if (port_for(link.family) != nullptr)
             if (const auto index = interface_index(link.interface); index != 0) interfaces[link.family].insert(index);
+    for (const auto& network : settings_.networks) {
+        const auto family = network.address.address.family();
+        const auto index = interface_index(network.interface);
+        if (index != 0 && interfaces[family].size() < kMaxNetworks && port_for(family) != nullptr)
+            interfaces[family].insert(index);
+    }
     for (const auto& port : ports_)
         port->socket.join(interfaces[port->family]);
     for (std::size_t i = 0; i < ports_.size(); ++i)
@@ -153,6 +173,7 @@ void Driver::on_timer() {
     Effects effects;
     channel_.tick(monotonic_now(), effects);
     carry_out(effects);
+    if (on_partners_) on_partners_();
     arm();
 }
 

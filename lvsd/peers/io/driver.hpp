@@ -19,7 +19,8 @@ class Socket;
 class Driver {
 public:
     using Notify = std::function<void(const Notice&)>;
-    Driver(asio::io_context& loop, Notify notify);
+    // `on_partners`: Channel::partners() may have changed.
+    Driver(asio::io_context& loop, Notify notify, std::function<void()> on_partners = {});
     ~Driver();
 
     // Starts the channel, or applies new settings to a running one. The known members are kept.
@@ -28,6 +29,7 @@ public:
     void set_report(Report report, std::vector<IpAddress> advert_senders);
     void set_routers(std::vector<OwnRouter> routers);
     void set_choices(std::vector<Choice> choices);  // also while the channel is stopped
+    void set_stances(std::vector<Stance> stances);  // likewise
     void stop(bool is_final = false);               // sends a bye; configure() starts the channel again
 
     [[nodiscard]] bool is_running() const { return is_running_; }
@@ -46,6 +48,7 @@ private:
 
     asio::io_context& loop_;
     Notify notify_;
+    std::function<void()> on_partners_;
     Channel channel_;
     Settings settings_;
     std::uint16_t number_ = 0;

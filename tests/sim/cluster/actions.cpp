@@ -253,7 +253,10 @@ void World::disturb(Kind kind, Host& host, Random& random) {
         host.had_no_module = true;
         host.table.clear();
     }
-    if (kind == Kind::partition) {
+    if (kind == Kind::partition && is_replicated && random.chance(30)) {
+        network_cuts.clear();
+        cut_network(host, random.chance(80) ? 0 : 1, random);
+    } else if (kind == Kind::partition) {
         had_partition_ |= is_partitioned = !is_partitioned;
         on_partition();
     }
@@ -432,6 +435,7 @@ void World::command_router(Host& host, Random& random) {
 void World::heal() {
     say(nullptr, "heal");
     dead.clear();
+    network_cuts.clear();
     dns_fails = is_partitioned = false;
     is_healed_ = true;
     on_partition();

@@ -188,7 +188,7 @@ void Daemon::recheck(Duration delay) {
 void Daemon::run_checks(const std::vector<model::CheckId>& ids) {
     for (const auto& check : desired().checks.value) {
         if (!ids.empty() && std::ranges::count(ids, check.id) == 0) continue;
-        const bool up = world_.passes(check.target);
+        const bool up = world_.passes(check.target) && !world_.without_servers.contains(host_.number);
         if (std::exchange(results_[check.id], up) != up) handle(CheckResult{check.id, {up, up ? "fine" : "refused"}});
         handle(CheckRun{check.id, {world_.now, up}, {}});
     }
@@ -241,7 +241,8 @@ void Daemon::read_roles() {
 }
 
 void Daemon::carry_out(const Steer& steer) {
-    const std::array<vrrp::Input, 3> inputs{vrrp::Hold{}, vrrp::Release{}, vrrp::Failover{}};
+    const std::array<vrrp::Input, 5> inputs{vrrp::Hold{}, vrrp::Release{}, vrrp::Failover{}, vrrp::Yield{},
+                                            vrrp::TakeOver{}};
     for (const auto& [election, router] : host_.routers)
         if (router.name == steer.router)
             world_.steer(host_, election, inputs.at(static_cast<std::size_t>(steer.action)));

@@ -14,10 +14,15 @@ void Daemon::configure_link() {
         after({}, [this] { tick(); });
     }
     const auto digest = director::digest_of(config);
+    std::vector<peers::Network> networks;
+    if (!desired().cluster.value.key.empty())
+        networks = {{"eth0", {address_on(host_, 0), 24}}, {"eth1", {address_on(host_, 1), 24}}};
     channel_->configure({.key = desired().cluster.value.key,
                          .links = director::links_of(config),
                          .peers = {},
-                         .ids = director::cluster_ids_of(config)});
+                         .ids = director::cluster_ids_of(config),
+                         .members = desired().cluster.value.members,
+                         .networks = networks});
     channel_->set_digest(digest);
     report_.id = host_.number + 1;
     report_.name = fmt::format("d{}", host_.number);
@@ -28,6 +33,13 @@ void Daemon::set_choices(const std::vector<peers::Choice>& choices) {
     if (!channel_) return;
     peers::Effects effects;
     channel_->set_choices(world_.now, choices, effects);
+    update_link(std::move(effects));
+}
+
+void Daemon::set_stances(const std::vector<peers::Stance>& stances) {
+    if (!channel_) return;
+    peers::Effects effects;
+    channel_->set_stances(stances, effects);
     update_link(std::move(effects));
 }
 
@@ -59,14 +71,17 @@ void Daemon::tick() {
     if (!channel_) return;
     peers::Effects effects;
     channel_->tick(world_.now, effects);
+    handle(channel_->partners());
     update_link(std::move(effects));
     after(channel_->next() - world_.now, [this] { tick(); });
 }
 
-void Daemon::receive(const Host& from, const peers::Datagram& datagram) {
+void Daemon::receive(const Host& from, std::size_t network, const peers::Datagram& datagram) {
     if (!channel_) return;
     peers::Effects effects;
-    channel_->receive(world_.now, {address_of(from), "eth0", 255}, datagram.bytes, effects);
+    channel_->receive(world_.now, {address_on(from, network), network == 0 ? "eth0" : "eth1", 255}, datagram.bytes,
+                      effects);
+    if (effects.has_stances || !effects.notices.empty()) handle(channel_->partners());
     if (!effects.send.empty() || !effects.notices.empty()) update_link(std::move(effects));
 }
 
@@ -99,10 +114,7 @@ void Daemon::update_link(peers::Effects effects) {
     if (bulk_sync_.has_ended() != had_ended || !effects.notices.empty()) wake();
     for (auto& datagram : effects.send)
         world_.at(world_.now + 1ms, [&world = world_, &from = host_, datagram = std::move(datagram)] {
-            for (auto& other : world.hosts)
-                if (&other != &from && other.daemon && !world.is_partitioned &&
-                    (datagram.to == address_of(other) || datagram.to == peers::group_of(Family::ipv4)))
-                    other.daemon->receive(from, datagram);
+            world.send_datagram(from, datagram);
         });
 }
 

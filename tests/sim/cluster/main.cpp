@@ -9,7 +9,8 @@
 namespace lvs::sim {
 namespace {
 
-constexpr std::uint64_t kTwinEvery = 8;  // histories
+constexpr std::uint64_t kTwinEvery = 8;   // histories
+constexpr std::uint64_t kCutsEvery = 16;  // half of those with a key
 
 class ClusterSimulation {
 public:
@@ -17,6 +18,8 @@ public:
         : seed_(seed), with_transcript_(with_transcript), actions_(history_of(seed)) {}
 
     std::string run() {
+        if (seed_ % kCutsEvery == 5)
+            if (auto failure = attempt_cuts(); !failure.empty()) return failure;
         if (!with_transcript_) return attempt(actions_, false);
         if (!attempt(actions_, false).empty()) shrink();
         return attempt(actions_, true);
@@ -35,6 +38,17 @@ private:
         }
         transcript_ = std::move(world.transcript);
         return failure.empty() && seed_ % kTwinEvery == 0 ? compare_twins(actions, with_transcript) : failure;
+    }
+
+    std::string attempt_cuts() {
+        World world(seed_, with_transcript_);
+        try {
+            world.run_cuts();
+        } catch (const Failure& found) {
+            transcript_ = std::move(world.transcript);
+            return found.what;
+        }
+        return {};
     }
 
     std::string compare_twins(const std::vector<Action>& actions, bool with_transcript) {

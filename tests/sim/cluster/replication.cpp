@@ -15,7 +15,9 @@ constexpr Duration kConnectTimeout = 1s, kSilence = 4s;  // as in lvsd-link
 // ---- connections ------------------------------------------------------------------------------------------
 
 void World::dial(Host& from, const cluster::Dial& dial) {
-    const auto to = std::ranges::find(hosts, dial.to.address, address_of);
+    const auto to = std::ranges::find_if(hosts, [&dial](const Host& each) {
+        return dial.to.address == address_on(each, 0) || dial.to.address == address_on(each, 1);
+    });
     const auto secrets = to != hosts.end() && to->daemon ? to->daemon->secrets() : std::vector<std::string>();
     const auto wire = std::make_shared<Wire>();
     wire->ends[0] = {&from, from.starts, dial.connection};

@@ -91,6 +91,7 @@ void World::end(Host& host) {
     at(now + host.downtime, [this, &host] { start(host); });
     if (!host.warden) return;
     host.warden->lease.on_successor_lost();
+    resume_backups(host);
     watch_lease(host);
 }
 
@@ -128,7 +129,7 @@ void World::reconcile_routers(Host& host, const director::DesiredRouters& desire
     std::erase_if(host.routers, [&wanted](const auto& entry) { return !wanted.contains(entry.first); });
     for (const auto& [election, of] : wanted) {
         vrrp::Config config;
-        config.priority = of->priority;
+        config.priority = host.number == preferred ? Priority::of(150) : of->priority;
         config.interval = std::clamp<Duration>(of->advert_interval, 2s, 3s);  // fewer adverts make the simulator faster
         config.preempt = of->preempt;
         config.refresh_interval = {};
@@ -189,7 +190,7 @@ void World::perform(Host& host, const model::Election& election, const vrrp::Eff
                    received.advert.priority = priority;
                    received.advert.interval = interval;
                    for (auto& other : hosts)
-                       if (&other != &host && !is_partitioned && other.routers.contains(election))
+                       if (&other != &host && reaches(host, other, 0) && other.routers.contains(election))
                            steer(other, election, received);
                });
         const auto* change = std::get_if<vrrp::StateChanged>(&effect);
@@ -202,6 +203,7 @@ void World::perform(Host& host, const model::Election& election, const vrrp::Eff
             host.daemon->handle(vrrp::Event{
                 .time = now, .router = router.name, .from = change->from, .to = change->to, .reason = change->reason});
     }
+    note_situation(host, router);
     const auto deadline = router.machine.deadline();
     if (!deadline || (router.timer && *router.timer <= Time(deadline->time_since_epoch()))) return;
     router.timer = Time(deadline->time_since_epoch());

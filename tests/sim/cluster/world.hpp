@@ -119,12 +119,20 @@ struct Session {  // a connection with `forward = "proxy"`
     bool may_be_removed = false;  // its service has had `on_failure = "remove"`
 };
 
+// Directors with a key share two networks. The first has VRRP and the clients.
+struct Cut {                                       // packets are lost in this direction
+    static constexpr std::size_t kNeighbors = 99;  // in place of a host's number: the clients
+    std::size_t from = 0, to = 0, network = 0;
+    friend auto operator<=>(const Cut&, const Cut&) = default;
+};
+
 struct Router {
     std::string name;
     vrrp::Machine machine;
     model::VirtualRouter config;
     std::optional<Time> timer{};
     bool has_failed_over = false;  // by a command, and it has been neither master nor released since
+    vrrp::Situation situation{};   // as lvsd knows it
 };
 
 class World;
@@ -202,7 +210,8 @@ public:
     void command(dbus::Command command, OnReply on_reply = {});
     void recheck(Duration after);  // a server's health has changed
     void turn();                   // one round of the main loop
-    void receive(const Host& from, const peers::Datagram& datagram);
+    void receive(const Host& from, std::size_t network, const peers::Datagram& datagram);
+    void read_situations();
     [[nodiscard]] std::vector<peers::Member> members() const;  // the other directors on the cluster link
     [[nodiscard]] bool has_warden() const { return warden_ && warden_->lease >= 5s && ipvs_error_.empty(); }
     void leave_warden();  // this process ends without a stop
@@ -291,7 +300,14 @@ private:
     void write_store(const director::Versioned<cluster::Store>& store) override;
     [[nodiscard]] cluster::Store read_store() const;
 
+    // networks.cpp
+    void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes) override;
+    void reconcile_probes(const director::Probes& probes) override;
+    void probe(std::uint64_t series);
+    std::uint64_t probe_series_ = 0;  // odd while it probes
+
     // link.cpp
+    void set_stances(const std::vector<peers::Stance>& stances) override;
     void configure_links(const director::Desired&) override { configure_link(); }
     void reconcile_links(const director::ClusterSettings&) override { configure_link(); }
     void set_choices(const std::vector<peers::Choice>& choices) override;
@@ -402,6 +418,18 @@ public:
     void check_drained(Host& host, const Router& router);
     void check_move(Host& host, const Router& router, const vrrp::StateChanged& change);
 
+    // networks.cpp
+    void run_cuts();  // in place of run()
+    [[nodiscard]] bool reaches(const Host& from, const Host& to, std::size_t network) const;
+    [[nodiscard]] bool has_neighbors(const Host& host) const;
+    void cut_network(Host& host, std::size_t network, Random& random);
+    void send_datagram(Host& from, const peers::Datagram& datagram);
+    void resume_backups(Host& host);
+    void note_situation(Host& host, Router& router);
+    std::set<Cut> network_cuts;
+    std::optional<std::size_t> preferred;   // this host has a higher priority
+    std::set<std::size_t> without_servers;  // the checks of these hosts fail
+
     // sessions.cpp
     void open_sessions(Host& host);
     void follow_sessions(Host& host);
@@ -450,6 +478,17 @@ private:
     void check_stopped(Host& host);
     [[nodiscard]] std::set<std::string> offered() const;
 
+    // networks.cpp
+    [[nodiscard]] Host& only_master();
+    int count_moves(Duration time);
+    void try_cut();
+    void try_lost_servers();
+    void try_dead_servers();
+    void try_dead_master();
+    void try_two_masters();
+    void restart_during_fault();
+    void recheck_all();
+
     // replication.cpp
     void dial(Host& from, const cluster::Dial& dial);
     void transmit(const std::shared_ptr<Wire>& wire, std::size_t side, cluster::LinkEvent event);
@@ -493,6 +532,7 @@ private:
 
 [[nodiscard]] engine::OverrideMap absent_overrides(const Host& host);  // their servers are not configured
 [[nodiscard]] IpAddress address_of(const Host& host);
+[[nodiscard]] IpAddress address_on(const Host& host, std::size_t network);
 [[nodiscard]] director::FullNatFacts full_nat_facts(const Host& host, const model::Config& config);
 // With `dns`, host names count with their true addresses.
 [[nodiscard]] std::pair<const model::VirtualService*, const model::RealServer*> find_server(

@@ -18,6 +18,60 @@ Reason reason_of(const EffectList& effects) {
     return std::get<StateChanged>(effects.back()).reason;
 }
 
+TEST(Veto, EndsByItself) {
+    auto bench = backup_of(200);
+    bench.give(Veto{.takeover = 10s});
+    bench.pass(1s);
+    EXPECT_EQ(bench.machine.situation().adverts, Adverts::overdue);
+    EXPECT_TRUE(bench.pass(9s).empty());
+    bench.pass(1s);
+    EXPECT_EQ(bench.state(), State::master);
+}
+
+TEST(Veto, EndsWithAnAdvert) {
+    auto bench = backup_of(200);
+    bench.give(Veto{.takeover = 1h});
+    bench.pass(10s);
+    bench.receive(200, bench.higher);
+    bench.pass(3610ms);
+    EXPECT_EQ(bench.state(), State::master);
+}
+
+TEST(Veto, OnlyAStrictOneProtectsAMasterWithAPenalty) {
+    for (const bool is_strict : {false, true}) {
+        auto bench = backup_of(200);
+        bench.give(Veto{.preemption = 1h, .is_strict = is_strict});
+        bench.receive(50, bench.higher);
+        EXPECT_TRUE(bench.pass(1s).empty());
+        bench.receive(2, bench.higher);
+        bench.pass(1s);
+        EXPECT_EQ(bench.state(), is_strict ? State::backup : State::master);
+    }
+}
+
+TEST(Veto, APreemptionWaitsOnlyForItsNotice) {
+    auto bench = backup_of(200);
+    bench.give(Veto{.preempt_notice = 5s});
+    for (int second = 0; second < 7; ++second) {
+        bench.receive(50, bench.higher);
+        EXPECT_TRUE(bench.machine.situation().wants_to_preempt);
+        EXPECT_TRUE(bench.pass(1s).empty());
+    }
+    bench.receive(50, bench.higher);
+    bench.pass(1s);
+    EXPECT_EQ(bench.state(), State::master);
+}
+
+TEST(Veto, AHandOverNeedsNoTimerAndCallsNoOtherBackup) {
+    auto bench = backup_of(200);
+    bench.give(Veto{.takeover = 1h});
+    EXPECT_EQ(reason_of(bench.give(TakeOver{})), Reason::handed_over);
+    EXPECT_EQ(bench.give(Yield{}),
+              (EffectList{RemoveAddresses{}, StateChanged{State::master, State::backup, Reason::yielded}}));
+    bench.give(Hold{});
+    EXPECT_TRUE(bench.give(TakeOver{}).empty());
+}
+
 // A group that steps down takes the readiness of those that waited for it; they must find it again.
 TEST(Group, AMemberThatWasReadyBecomesReadyAgainAfterTheGroupSteppedDown) {
     Config config;

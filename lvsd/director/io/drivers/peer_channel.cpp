@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "lvsd/preflight/io/host_facts.hpp"
 #include "lvsd/runtime/route.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
@@ -12,6 +13,7 @@ namespace lvs::director {
 namespace {
 
 constexpr Duration kFirstAnswer = std::chrono::seconds(2);  // for the first answer of a configured peer
+constexpr Duration kReadNetworks = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -19,7 +21,8 @@ PeerChannel::PeerChannel(asio::io_context& loop, std::string place, std::string 
     : place_(read_file("/etc/machine-id").value_or("") + std::move(place)),
       hostname_(std::move(hostname)),
       callbacks_(std::move(callbacks)),
-      driver_(loop, [this](const peers::Notice& notice) { on_notice(notice); }) {}
+      driver_(
+          loop, [this](const peers::Notice& notice) { on_notice(notice); }, [this] { report_partners(); }) {}
 
 void PeerChannel::configure(const model::Config& config, const Files& files, const ClusterSettings& cluster) {
     config_ = config.cluster;
@@ -70,8 +73,31 @@ void PeerChannel::start(const ClusterSettings& cluster) {
     is_authenticated_ = !cluster.key.empty();
     sync_key_ = is_authenticated_ ? peers::derive_key(cluster.key, "connections").substr(0, ipvs::kPeerKeySize) : "";
     report_.config = cluster.is_applying ? 0 : digest_;
+    clients_ = cluster.link.clients;
+    settings_.networks = read_networks();
     driver_.configure(settings_, config_.port);
     send_report();
+}
+
+// One address of each interface, IPv4 if it has one.
+std::vector<peers::Network> PeerChannel::read_networks() {
+    networks_read_ = monotonic_now();
+    std::vector<peers::Network> out;
+    if (!is_authenticated_ || !clients_) return out;
+    for (const auto& [own, interface] : cluster::link_addresses(preflight::read_addresses(), *clients_)) {
+        const bool is_first = std::ranges::count(out, interface, &peers::Network::interface) == 0;
+        if (is_first && interface != "lo" && !own.address.is_link_local() && out.size() < peers::kMaxNetworks)
+            out.push_back({interface, own});
+    }
+    return out;
+}
+
+// The driver calls it at every tick, so it also follows the addresses of this machine.
+void PeerChannel::report_partners() {
+    callbacks_.handle(driver_.is_running() ? driver_.channel().partners() : peers::Partners());
+    if (!driver_.is_running() || monotonic_now() < networks_read_ + kReadNetworks) return;
+    const auto networks = read_networks();
+    if (std::exchange(settings_.networks, networks) != networks) driver_.configure(settings_, config_.port);
 }
 
 std::vector<cluster::Neighbor> PeerChannel::neighbors() const {

@@ -21,6 +21,7 @@ public:
     struct Callbacks {
         std::function<void(events::Event)> emit;
         std::function<void()> on_change;  // there is something new to show
+        std::function<void(Input)> handle;
     };
     // `place`: the directory of lvsd's state. Two directors on one machine have different ones.
     PeerChannel(asio::io_context& loop, std::string place, std::string hostname, Callbacks callbacks);
@@ -43,6 +44,7 @@ public:
     [[nodiscard]] bool has_connections() const { return report_.has_connections(); }
     void set_spot_check(const peers::SpotCheck& spot_check);  // sends it to the others
     void set_choices(std::vector<peers::Choice> choices) { driver_.set_choices(std::move(choices)); }  // likewise
+    void set_stances(std::vector<peers::Stance> stances) { driver_.set_stances(std::move(stances)); }  // likewise
     [[nodiscard]] RemoteChoices choices() const;
     [[nodiscard]] const std::vector<model::AdvertMember>& advert_members() const {
         return driver_.channel().advert_members();
@@ -52,6 +54,8 @@ public:
 private:
     void start(const ClusterSettings& cluster);
     void send_report();
+    void report_partners();
+    [[nodiscard]] std::vector<peers::Network> read_networks();
     void on_notice(const peers::Notice& notice);
     [[nodiscard]] ClusterView view(std::int64_t wall_offset_ns) const;
 
@@ -66,6 +70,8 @@ private:
     std::vector<state::Router> routers_;     // as last reported
     std::vector<IpAddress> advert_senders_;  // by VRRP, as last reported
     peers::Settings settings_;
+    std::shared_ptr<const cluster::ClientAddresses> clients_;
+    Time networks_read_{};
     std::uint64_t digest_ = 0;
     peers::Driver driver_;
     bool is_authenticated_ = false;

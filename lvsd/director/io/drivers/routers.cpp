@@ -73,10 +73,19 @@ void Routers::steer(const Steer& steer) {
     if (steer.action == Steer::Action::hold) vrrp_->hold(steer.router);
     if (steer.action == Steer::Action::release) vrrp_->release(steer.router);
     if (steer.action == Steer::Action::failover) vrrp_->failover(steer.router);
+    if (steer.action == Steer::Action::yield) vrrp_->yield(steer.router);
+    if (steer.action == Steer::Action::take_over) vrrp_->take_over(steer.router);
 }
 
-void Routers::set_members(const std::vector<model::AdvertMember>& members) {
-    if (vrrp_ && members != members_) vrrp_->set_members(members_ = members);
+void Routers::set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes) {
+    if (vrrp_) vrrp_->set_vetoes(vetoes);
+}
+
+bool Routers::set_members(const std::vector<model::AdvertMember>& members) {
+    if (!vrrp_ || members == members_) return false;
+    members_ = members;
+    vrrp_->set_members(members);
+    return true;
 }
 
 void Routers::detach() {

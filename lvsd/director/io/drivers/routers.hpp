@@ -39,8 +39,10 @@ public:
     [[nodiscard]] Result<void> reconcile(const DesiredRouters& desired, const Results& results);
     void set_results(const DesiredRouters& desired, const Results& results);
     void steer(const Steer& steer);
+    void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes);
     void send_garp(const std::string& router);
-    void set_members(const std::vector<model::AdvertMember>& members);  // call it again after reconcile()
+    // Call it again after reconcile(). True: they have changed.
+    bool set_members(const std::vector<model::AdvertMember>& members);
     // The last result of each file, process and script.
     [[nodiscard]] Results results() const { return trackers_ ? trackers_->results() : Results(); }
     // A script whose last run gave no result, or empty.

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The virtual routers that move together, and the pools of servers that their clients need. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "lvsd/engine/engine.hpp"
+
+namespace lvs::director {
+
+// The names of the routers that bring the clients of a service.
+[[nodiscard]] std::vector<std::string> holders_of(const model::Config& config, const model::VirtualService& service);
+
+// A sync group, or a router that has none. Both lists have the same order on all directors.
+struct RouterGroup {
+    struct Election {
+        std::uint8_t vrid = 0;
+        std::uint64_t id = 0;  // peers::router_id()
+        std::string router, interface;
+        Family family = Family::ipv4;
+        int best_priority = 0;  // with all trackers up
+        bool preempts = true;
+    };
+    struct Pool {
+        std::uint64_t id = 0;
+        std::string service;
+        std::size_t position = 0;  // a service without routes is pool 0
+    };
+    std::vector<Election> elections;  // never empty
+    std::vector<Pool> pools;
+    [[nodiscard]] const Election& first() const { return elections.front(); }
+};
+// Leaves out a group with an address owner, which cannot yield, and groups that other directors could not tell apart.
+[[nodiscard]] std::vector<RouterGroup> router_groups_of(const model::Config& config);
+
+struct PoolHealth {
+    std::uint64_t pools = 0;  // as in peers::Stance
+    std::string unserved{};   // likewise
+    // By position in RouterGroup::pools, for the unserved ones: how much later another director's checks may notice it.
+    std::map<std::size_t, Duration> lags{};
+};
+[[nodiscard]] PoolHealth pool_health_of(const RouterGroup& group, const engine::Engine& engine);
+[[nodiscard]] bool is_unserved(const std::string& unserved, std::size_t pool);
+
+}  // namespace lvs::director

@@ -1,0 +1,338 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Directors with a key have one master while they can talk on any network.
+
+VRRP and the client are on eth0. The server is on eth1, so its checks do not show who is cut off. No setting names eth1.
+With -s, the tests print how long each move took.
+"""
+
+import signal
+import socket
+import time
+
+import pytest
+
+from labkit import topology
+from labkit.director import Member, wait_connected
+from labkit.routers import holds, instance, router, wait_follows, wait_resumed
+from labkit.waiting import wait_for
+
+NETWORK = topology.nat(directors=3, servers=1, clients=1)
+VIP, VIP6, OTHER_VIP = NETWORK.vip, NETWORK.vip6, "10.77.0.101"
+SERVER = NETWORK.named("s1").address()
+SERVICE = f'''[virtual_service.db]
+address = "{VIP}:80"
+forward = "proxy"
+select = "one"
+servers = ["{SERVER}:80"]
+check = {{ kind = "tcp" }}
+'''
+DIRECTIONS = {"dead": ("iifname", "oifname"), "mute": ("iifname",), "deaf": ("oifname",)}
+full = pytest.mark.full
+
+
+def web(interval="1s", address=f"{VIP}/24"):
+    return router("web", 51, [address], interval=interval, extra='preferred = "d1"')
+
+
+class Site:
+    def __init__(self, cluster):
+        self.cluster, self.members, self.unplugged, self.changed = cluster, [], [], time.monotonic()
+
+    def start(self, text=None, count=2, vip=VIP):
+        key = self.cluster.directory / "key"
+        key.write_text("k" * 64)
+        key.chmod(0o600)
+        text = (text or web()) + f'[cluster]\nkey_file = "{key}"\n'
+        self.members = [Member(self.cluster[f"d{n + 1}"], text).start() for n in range(count)]
+        wait_connected(self.members)
+        self.wait_master(self.members[0], vip)
+        for member in self.members:
+            wait_for(lambda: networks(member) == [{"eth0", "eth1"}] * (count - 1), 20, "the link has both networks")
+        self.wait_calm()
+        wait_for(lambda: self.answers(vip), 20, "the client reaches the master")
+        return self.members
+
+    def answers(self, vip=VIP):
+        def connect():
+            try:
+                socket.create_connection((vip, 9), 0.3).close()
+            except OSError as error:
+                return isinstance(error, ConnectionRefusedError)
+            return True
+        return self.cluster["c1"].in_namespace(connect)
+
+    def switch(self, network, command):
+        self.cluster["c1"].run(["ip", "netns", "exec", self.cluster.namespaces[network], "nft", command])
+        self.changed = time.monotonic()
+
+    def drop(self, *matches, network=0):
+        rules = "".join(f"{match} drop; " for match in matches)
+        self.switch(network, f"table bridge cut {{ chain c {{ type filter hook forward priority 0; {rules}}}; }}")
+
+    def break_port(self, name, how="dead", network=0):
+        if how == "unplugged":
+            self.cluster.unplug(name, network)
+            self.unplugged.append(name)
+            self.changed = time.monotonic()
+        else:
+            self.drop(*(f'{side} "{name}.{network}"' for side in DIRECTIONS[how]), network=network)
+
+    def separate(self, one, other, network=0):
+        self.drop(f'iifname "{one}" oifname "{other}"', f'iifname "{other}" oifname "{one}"', network=network)
+
+    def repair(self):
+        for network in (0, 1):
+            self.switch(network, "flush ruleset")
+        while self.unplugged:
+            self.cluster.plug(self.unplugged.pop())
+
+    def holders(self, vip=VIP):
+        return [member.node.name for member in self.members if holds(member.node, vip)]
+
+    def wait_master(self, member, vip=VIP):
+        wait_for(lambda: self.holders(vip) == [member.node.name], 40, f"{member.node.name} alone holds {vip}")
+        print(f"{member.node.name} after {time.monotonic() - self.changed:.2f} s")
+
+    def stays(self, member, vip=VIP, seconds=5):
+        """The default is longer than a master-down interval."""
+        end = time.monotonic() + seconds
+        wait_for(lambda: self.holders(vip) != [member.node.name] or time.monotonic() > end, seconds + 20, "time passes")
+        assert self.holders(vip) == [member.node.name] and time.monotonic() > end
+
+    def wait_calm(self):
+        for member in self.members:
+            wait_for(lambda: member.alerts() == [], 30, f"{member.node.name} has no alert", interval=0.2)
+
+
+@pytest.fixture
+def site(make_cluster):
+    cluster = make_cluster(NETWORK)
+    with cluster["s1"].in_namespace(lambda: socket.create_server(("", 80), backlog=4096)):
+        yield Site(cluster)
+
+
+def networks(member):
+    return [{path["interface"] for path in each["paths"] if path["mutual"]} for each in member.status()["cluster"]["directors"]]
+
+
+def wait_alert(member, text):
+    wait_for(lambda: any(text in alert for alert in member.alerts()), 20, f"{member.node.name} says: {text}", interval=0.2)
+
+
+@pytest.mark.parametrize("how", ["dead", *(pytest.param(how, marks=full) for how in ("deaf", "mute", "unplugged"))])
+def test_a_backup_that_is_cut_off_stays_backup(site, how):
+    d1, d2 = site.start()
+    site.break_port("d2", how)
+    site.stays(d1)
+    for member in (d1, d2):
+        wait_alert(member, "the cluster link has lost the network on eth0")
+    site.repair()
+    site.wait_calm()
+    assert instance(d2)["transitions"] == 0
+
+
+def test_a_master_that_is_cut_off_yields(site):
+    d1, d2 = site.start()
+    site.break_port("d1")
+    site.wait_master(d2)
+    assert (instance(d1)["reason"], instance(d2)["reason"]) == ("yielded", "handed-over")
+    wait_for(site.answers, 10, "the client reaches the new master")
+
+
+@full
+@pytest.mark.parametrize("how", ["dead", "deaf", "mute", "unplugged"])
+def test_the_address_moves_once_and_returns_after_the_repair(site, how):
+    d1, d2 = site.start()
+    site.break_port("d1", how)
+    site.wait_master(d2)
+    site.stays(d2, seconds=15)
+    assert site.answers()
+    site.repair()
+    site.wait_master(d1)
+    site.wait_calm()
+    assert (instance(d1)["transitions"], instance(d2)["transitions"]) == (2, 1)
+
+
+@full
+def test_ipv6_neighbors_count(site):
+    d1, d2 = site.start(web(address=f"{VIP6}/64"), vip=VIP6)
+    site.separate("d1.0", "d2.0")
+    site.stays(d1, VIP6)
+    site.break_port("d1")
+    site.wait_master(d2, VIP6)
+
+
+@full
+def test_between_two_switches_the_gateway_decides(site):
+    for name in ("d1", "d2"):
+        site.cluster[name].run(["ip", "route", "add", "default", "via", site.cluster["d3"].address()])
+    d1, d2 = site.start()
+    site.separate("d1.0", "d2.0")
+    site.stays(d1, seconds=8)
+    wait_alert(d2, "the adverts of web from d1 do not arrive")
+    site.separate("d1.0", "d3.0")
+    site.wait_master(d2)
+    site.stays(d2)
+
+
+@full
+def test_a_firewall_drops_only_adverts(site):
+    d1, d2 = site.start()
+    site.drop("ip protocol 112 ip daddr 224.0.0.18")
+    site.stays(d1)
+    wait_for(lambda: "go by unicast" in d2.screen(), 20, "copies arrive")
+    site.wait_calm()
+    site.drop("ip protocol 112")
+    site.stays(d1)
+    wait_alert(d1, "the adverts of web do not reach d2")
+    d1.lvsctl("switchover")
+    site.wait_master(d2)
+    site.stays(d2)
+    d2.stop()
+    site.wait_master(d1)
+
+
+@full
+def test_the_loss_of_the_second_network_is_an_alert_until_it_is_removed(site):
+    d1, d2 = site.start()
+    site.break_port("d2", network=1)
+    site.stays(d1, seconds=65)  # other paths are forgotten after a minute
+    for member in (d1, d2):
+        wait_alert(member, "the cluster link has lost the network on eth1")
+    d2.node.run(["ip", "address", "flush", "dev", "eth1"])
+    site.wait_calm()
+
+
+@full
+@pytest.mark.parametrize("victim", ["d1", "d2"])
+def test_restarts_and_reloads_during_a_cut(site, victim):
+    d1, d2 = site.start()
+    master, backup = (d2, d1) if victim == "d1" else (d1, d2)
+    site.break_port(victim)
+    site.wait_master(master)
+    site.stays(master)
+    before = [instance(member)["transitions"] for member in (d1, d2)]
+    for member in (master, backup):
+        assert member.process.stop(signal.SIGUSR2) == 0
+        site.stays(master)
+        wait_resumed(member.start())
+        site.stays(master)
+        member.kill()
+        member.start()
+        site.stays(master)
+        member.accept(member.config.read_text().replace(f'"{VIP}/24"', f'"10.77.0.99/24", "{VIP}/24"'))
+        site.stays(master)
+    assert [instance(member)["transitions"] for member in (d1, d2)] == before
+    backup.die()
+    backup.start()
+    site.stays(master, seconds=8)
+
+
+@full
+def test_both_start_during_a_cut(site):
+    d1, d2 = site.start()
+    d2.stop()
+    d1.stop()
+    site.break_port("d1")
+    d1.start()
+    d2.start()
+    wait_for(site.answers, 60, "the client reaches a master")
+    site.wait_master(d2)
+    site.stays(d2)
+
+
+@full
+def test_one_of_two_masters_yields_when_they_can_talk_again(site):
+    d1, d2 = site.start()
+    site.break_port("d2", network=1)
+    site.break_port("d2")
+    wait_for(lambda: site.holders() == ["d1", "d2"], 20, "two masters")
+    site.switch(1, "flush ruleset")
+    site.wait_master(d1)
+    site.stays(d1)
+
+
+@full
+def test_three_directors(site):
+    d1, d2, d3 = site.start(count=3)
+    site.break_port("d3")
+    site.stays(d1)
+    site.break_port("d1")
+    site.wait_master(d2)
+    site.stays(d2)
+    site.repair()
+    site.wait_master(d1)
+    site.break_port("d3")
+    site.stays(d1)
+    d1.stop()
+    site.wait_master(d2)
+    site.stays(d2)
+    assert instance(d3)["transitions"] == 0
+
+
+@full
+def test_a_sync_group_moves_as_one(site):
+    inside = router("inside", 52, [f"{NETWORK.gateway}/24"], interface="eth1", interval="1s", extra='preferred = "d1"')
+    d1, d2 = site.start(web() + inside + '[sync_group.both]\nrouters = ["web", "inside"]\n')
+    site.break_port("d1")
+    for vip in (VIP, NETWORK.gateway):
+        site.wait_master(d2, vip)
+    site.stays(d2, NETWORK.gateway, seconds=15)
+    site.repair()
+    for vip in (VIP, NETWORK.gateway):
+        site.wait_master(d1, vip)
+
+
+@full
+def test_routers_with_different_masters(site):
+    d1, d2 = site.start(web() + router("other", 52, [f"{OTHER_VIP}/24"], interval="1s", extra='preferred = "d2"'))
+    site.wait_master(d2, OTHER_VIP)
+    assert site.answers(OTHER_VIP)
+    site.break_port("d2")
+    site.wait_master(d1, OTHER_VIP)
+    site.stays(d1)
+    site.repair()
+    site.wait_master(d2, OTHER_VIP)
+    assert instance(d2)["transitions"] == 0
+
+
+@full
+def test_the_director_that_reaches_a_server_serves(site):
+    d1, d2 = site.start(web() + SERVICE)
+    site.separate("d1.1", "s1.0", network=1)
+    site.wait_master(d2)
+    assert "web yields to d2: it reaches servers of db" in d1.log()
+    for member in (d1, d2):
+        member.restart()
+        site.stays(d2, seconds=12)
+    site.repair()
+    site.wait_master(d1)
+    site.drop('iifname "s1.0"', network=1)
+    site.stays(d1, seconds=20)
+
+
+@full
+@pytest.mark.parametrize("interval, limit", [("1s", 3.7), ("10ms", 0.1)])
+def test_a_dead_master_is_replaced_as_fast_as_without_a_key(site, interval, limit):
+    d1, d2 = site.start(web(interval))
+    wait_follows(d2)
+    d1.process.send(signal.SIGSTOP)
+    begun = time.monotonic()
+    wait_for(lambda: holds(d2.node), 20, "d2 takes over", interval=0.002)
+    took = time.monotonic() - begun
+    print(f"d2 after {took:.3f} s")
+    assert took < limit
+
+
+@full
+def test_cuts_with_fast_adverts(site):
+    d1, d2 = site.start(web("10ms"))
+    site.break_port("d2")
+    wait_alert(d2, "the adverts of web from d1 do not arrive")
+    site.stays(d1)
+    print("d2 has taken over", instance(d2)["transitions"], "times")
+    site.repair()
+    site.wait_calm()
+    site.break_port("d1")
+    site.wait_master(d2)
+    site.stays(d2)
