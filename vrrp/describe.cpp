@@ -129,6 +129,8 @@ std::string explain(Reason reason, const std::optional<PeerAdvert>& other) {
             return "gave way: an operator held it";
         case failover:
             return "gave way: an operator handed it over";
+        case no_lease:
+            return "gave way: neither the witness nor the other directors let it go on";
         case resumed:
             return "kept its role when lvsd restarted";
         case yielded:

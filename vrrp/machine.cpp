@@ -32,19 +32,21 @@ void Machine::handle(Time now, const Input& input, Effects& out) {
     last_ = now;
     if (has_stalled(now) && !std::holds_alternative<Stop>(input)) listen_first(now, out);
     std::visit([&](const auto& one) { on(now, one, out); }, input);
+    obey_grant(now, out);
 }
 
 std::optional<Time> Machine::deadline() const {
     if (gets_vetoes_ && state_ == State::backup && adverts_ != Adverts::overdue)
         return std::min(overdue_at_, timer_.value_or(overdue_at_));
-    if (!timer_) return announce_at_;
-    return announce_at_ ? std::min(*timer_, *announce_at_) : *timer_;
+    if (state_ == State::master) return std::min({*timer_, announce_at_.value_or(*timer_), grant_end_});
+    return timer_;
 }
 
 void Machine::advance(Time now, Effects& out) {
     LVS_ASSERT(now >= last_);
     last_ = now;
     if (state_ == State::backup && now >= overdue_at_) adverts_ = Adverts::overdue;
+    obey_grant(now, out);
     if (timer_ && now >= *timer_) {
         switch (state_) {
             case State::initialize:
@@ -164,6 +166,20 @@ void Machine::on(Time now, const TakeOver&, Effects& out) {
     on_master_down(now, out);
 }
 
+void Machine::on(Time, const Grant& input, Effects&) {
+    grant_end_ = input.end;
+}
+
+void Machine::obey_grant(Time now, Effects& out) {
+    if (now < grant_end_) {
+        if (ready_ && !config_.grouped) become_master(now, down_reason_, out);
+    } else if (state_ == State::master) {
+        send(now, 0, out);
+        become_backup(now, Reason::no_lease, config_.interval + skew(), out);
+        has_lost_grant_ = true;
+    }
+}
+
 void Machine::expect_advert(Time now, Adverts adverts, Duration interval) {
     adverts_ = adverts;
     overdue_at_ = now + interval * 3 / 2;
@@ -172,18 +188,20 @@ void Machine::expect_advert(Time now, Adverts adverts, Duration interval) {
 
 bool Machine::waits_for_yield(Time now) {
     if (!notice_since_) notice_since_ = now;
-    return now < *notice_since_ + veto_.preempt_notice;
+    return needs_grant() || now < *notice_since_ + veto_.preempt_notice;
 }
 
 Situation Machine::situation() const {
     const auto adverts = state_ == State::backup ? adverts_ : Adverts::awaited;
+    const bool asks_first = needs_grant() || veto_.preempt_notice > Duration(0);
     return {.state = state_,
             .adverts = adverts,
             .priority = priority_.value(),
             .interval = master_interval_,
             .held = held_,
             .preempt_suspended = preempt_suspended_,
-            .wants_to_preempt = adverts == Adverts::arrive && notice_since_ && veto_.preempt_notice > Duration(0)};
+            .wants_to_preempt = adverts == Adverts::arrive && notice_since_ && asks_first,
+            .is_ready = ready_};
 }
 
 // ---- sync groups and reloads ------------------------------------------------------------------------------
@@ -194,7 +212,8 @@ void Machine::inherit(Overrides former) {
 }
 
 void Machine::on(Time now, const Promote&, Effects& out) {
-    if (state_ == State::backup && !held_) become_master(now, ready_ ? down_reason_ : Reason::group, out);
+    if (state_ == State::backup && !held_ && now < grant_end_)
+        become_master(now, ready_ ? down_reason_ : Reason::group, out);
 }
 
 void Machine::on(Time now, const Demote&, Effects& out) {
@@ -231,7 +250,7 @@ void Machine::configure(Time now, const Config& config, Effects& out) {
     }
     if (refresh_changed && has_repeated && state_ == State::master) start_announcing(now, config.garp_repeat.count + 1);
     if (priority_changed && state_ == State::master) send(now, priority_.value(), out);
-    if (ready_ && !config_.grouped) become_master(now, down_reason_, out);  // the router has left its sync group
+    obey_grant(now, out);  // the router may have left its sync group
 }
 
 // ---- adverts ----------------------------------------------------------------------------------------------
@@ -275,6 +294,7 @@ void Machine::receive_as_backup(Time now, const Received& input) {
         lower_since_.reset();
         follow(now, input);
     } else if (must_preempt(input) && (may_preempt || !veto_.is_strict)) {
+        if (needs_grant()) notice_since_ = now;
         if (master_ == input.source) start_skew_timer(now, Reason::lower_priority);
     } else if (tolerates_lower(now) || !may_preempt) {
         notice_since_.reset();
@@ -414,6 +434,7 @@ void Machine::resume(Time now, const IpAddress& source, const Role& role, Effect
         return;
     }
     if (priority_.value() != kOwner && now - role.last_sent > 3 * role.interval) return listen_first(now, out);
+    if (now >= grant_end_) return become_backup(now, Reason::no_lease, config_.interval + skew(), out);
     become_master(now, Reason::resumed, out);
     counters_.became_master = role.became_master;
 }
@@ -436,7 +457,8 @@ void Machine::on_master_down(Time now, Effects& out) {
         timer_ = veto_since_ + veto_.takeover + skew();
         return;
     }
-    if (!config_.grouped) return become_master(now, down_reason_, out);
+    has_lost_grant_ = false;
+    if (!config_.grouped && now < grant_end_) return become_master(now, down_reason_, out);
     timer_.reset();
     master_.reset();
     ready_ = true;

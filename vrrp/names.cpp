@@ -48,6 +48,8 @@ std::string_view to_string(Reason reason) {
             return "held";
         case Reason::failover:
             return "failover";
+        case Reason::no_lease:
+            return "no-lease";
         case Reason::resumed:
             return "resumed";
         case Reason::yielded:

@@ -45,6 +45,8 @@
 //     pass on all received packets before it calls advance().
 //   - Veto, Yield and TakeOver are not in the RFC. Directors with a key use them to agree on one master. Every veto ends
 //     by itself, and a machine that gets none of the three is plain VRRP.
+//   - With a witness, a backup that would take over is only Ready until it has a Grant, and a master steps down when its
+//     Grant ends. Such a backup cannot preempt by an advert, so it waits for the master to Yield.
 //   - Restart: role() is all that the next process needs. resume() takes the place of Start there. The other routers
 //     notice nothing, unless the master was silent for so long that it is late.
 //
@@ -114,6 +116,7 @@ enum class Reason : std::uint8_t {
     resumed,          // the previous lvsd process had this role
     yielded,          // another director takes over, as agreed on the cluster link
     handed_over,      // the master has yielded to this director
+    no_lease,         // it has had neither the lease of the witness nor the promise of the other directors
 };
 [[nodiscard]] std::string_view to_string(Reason reason);  // "master-down"
 
@@ -377,8 +380,11 @@ struct Veto {
 };
 struct Yield {};     // step down without an advert of priority 0, which would call every backup
 struct TakeOver {};  // the master has yielded to this router
+struct Grant {       // it may be master only before this time (grants.hpp)
+    Time end = Time::max();
+};
 using Input = std::variant<Start, Stop, Received, SourceChanged, SetPriority, Adjust, Hold, Release, Failover, Promote,
-                           Demote, Veto, Yield, TakeOver>;
+                           Demote, Veto, Yield, TakeOver, Grant>;
 
 inline constexpr Duration kRestartVeto = std::chrono::seconds(30);  // a veto goes on for this long after resume()
 
@@ -396,6 +402,7 @@ struct Situation {
     Duration interval{};  // the master's
     bool held = false, preempt_suspended = false;
     bool wants_to_preempt = false;  // it waits for Veto::preempt_notice
+    bool is_ready = false;          // it waits for Promote or for a Grant
     friend bool operator==(const Situation&, const Situation&) = default;
 };
 
@@ -506,12 +513,15 @@ public:
     [[nodiscard]] const IpAddress& source() const { return source_; }
     [[nodiscard]] const std::optional<IpAddress>& master() const { return master_; }  // known only to a backup
     [[nodiscard]] Member member() const {
-        return {running_, state_, ready_, state_ == State::backup && (master_ || held_)};
+        return {running_, state_, ready_ && last_ < grant_end_,
+                state_ == State::backup && (master_ || held_ || has_lost_grant_)};
     }
     [[nodiscard]] bool held() const { return held_; }
     // Since Failover, until it is master again.
     [[nodiscard]] bool preempt_suspended() const { return preempt_suspended_; }
     [[nodiscard]] Overrides overrides() const { return {held_, preempt_suspended_}; }
+    [[nodiscard]] Time grant_end() const { return grant_end_; }
+    [[nodiscard]] bool needs_grant() const { return grant_end_ != Time::max(); }
     [[nodiscard]] Situation situation() const;
     [[nodiscard]] bool gets_vetoes() const { return gets_vetoes_; }  // only then do overdue adverts have a deadline()
     void inherit(Overrides former);                                  // before Start
@@ -533,6 +543,8 @@ private:
     void on(Time now, const Veto& input, Effects& out);
     void on(Time now, const Yield& input, Effects& out);
     void on(Time now, const TakeOver& input, Effects& out);
+    void on(Time now, const Grant& input, Effects& out);
+    void obey_grant(Time now, Effects& out);
     void expect_advert(Time now, Adverts adverts, Duration interval);
     [[nodiscard]] bool waits_for_yield(Time now);
 
@@ -593,6 +605,8 @@ private:
     Adverts adverts_ = Adverts::awaited;
     Time overdue_at_{};
     std::optional<Time> notice_since_;  // backup: since when it would preempt
+    Time grant_end_ = Time::max();
+    bool has_lost_grant_ = false;  // and it has not been ready since; its sync group steps down with it
 };
 
 // Whether a reload must stop the router and start it again. The new machine inherits the operator's hold and failover.

@@ -45,6 +45,22 @@ groups:
           summary: "{{ $labels.instance }} and {{ $labels.peer }} are both master"
           description: "Split brain: they reach each other, but get no adverts from each other. Run lvsctl status: it names the network that is broken."
 
+      - alert: LvsdNoLease
+        expr: lvsd_alert{kind="no-lease"} > 0
+        for: 5s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has neither the lease of the witness nor the promise of the other directors"
+          description: "Perhaps nobody serves. lvsctl status says why, and names the command that forces a takeover."
+
+      - alert: LvsdWitness
+        expr: lvsd_alert{kind="witness"} > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The witness of {{ $labels.instance }} does not work"
+          description: "One more failure would stop the service. lvsctl status has the error of etcd."
+
       - alert: LvsdPeerGone
         expr: lvsd_peer_state{state="gone"} == 1
         for: 30s

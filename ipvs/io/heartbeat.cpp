@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "ipvs/io/heartbeat.hpp"
 
+#include <algorithm>
 #include <cerrno>
 
 #include "ipvs/io/direct.hpp"
@@ -44,12 +45,14 @@ Heartbeat::Answer Heartbeat::ask(std::uint8_t command, const model::HeartbeatKey
 }
 
 int Heartbeat::renew(const model::HeartbeatKey& key, std::span<const std::uint8_t> packets,
-                     std::span<const std::uint8_t> mac, Duration interval) {
+                     std::span<const std::uint8_t> mac, Duration interval, Duration at_most) {
+    const auto limit = std::chrono::floor<std::chrono::milliseconds>(at_most).count();
+    const auto lease_ms = static_cast<std::uint32_t>(std::clamp<std::int64_t>(limit, 0, lease_ms_));
     const auto write = [&](codec::Writer& out) {
         out.bytes(LVSD_IPVS_ATTR_BEAT_PACKETS, packets.data(), packets.size());
         if (!mac.empty()) out.bytes(LVSD_IPVS_ATTR_BEAT_MAC, mac.data(), mac.size());
         out.u32(LVSD_IPVS_ATTR_BEAT_INTERVAL, static_cast<std::uint32_t>(milliseconds_of(interval)));
-        out.u32(LVSD_IPVS_ATTR_BEAT_LEASE, lease_ms_);
+        out.u32(LVSD_IPVS_ATTR_BEAT_LEASE, lease_ms);
     };
     return ask(LVSD_IPVS_CMD_SET_BEAT, key, write).error;
 }

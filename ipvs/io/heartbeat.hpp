@@ -20,7 +20,7 @@ public:
     void detect(Duration lease);
 
     [[nodiscard]] int renew(const model::HeartbeatKey& key, std::span<const std::uint8_t> packets,
-                            std::span<const std::uint8_t> mac, Duration interval) override;
+                            std::span<const std::uint8_t> mac, Duration interval, Duration at_most) override;
     void end(const model::HeartbeatKey& key) override;
     [[nodiscard]] std::optional<Duration> silence(const model::HeartbeatKey& key) override;
     [[nodiscard]] bool is_on() const override { return family_ != 0; }

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "lvsd/config/value.hpp"
+#include "lvsd/model/grants.hpp"
 
 namespace lvs::config {
 namespace {
@@ -87,13 +88,12 @@ void validate_witness(const Draft& draft, Report& report) {
     if (!cluster.witness) return;
     if (!cluster.channel)
         report.add(draft.witness.place, "a witness needs the cluster link; remove `channel = false` from [cluster]");
-    constexpr std::size_t kMaxGuarded = 2000;  // the keys of two directors must fit into one message of lvsd-witness
     std::size_t count = 0;
     for (const auto& each : draft.routers)
         count += each.router.addresses.size() + each.router.excluded.size();
-    if (count > kMaxGuarded)
+    if (count > model::kMaxGrants)
         report.add(draft.witness.place, fmt::format("the routers have {} addresses, expected at most {} with a witness",
-                                                    count, kMaxGuarded));
+                                                    count, model::kMaxGrants));
     for (const auto& each : draft.routers) {
         const auto& router = each.router;
         if (router.priority == Priority::of(255))

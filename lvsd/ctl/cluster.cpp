@@ -30,6 +30,16 @@ Result<std::string> change_cluster(const Context& context, const MethodCall& cal
     return answer;
 }
 
+std::string witness_text(const state::Witness& witness) {
+    if (!witness.configured) return {};
+    const std::string out = witness.reachable ? "The witness answers." : "The witness does not answer.";
+    if (witness.forced) return out + " This director serves because an operator has forced it.\n";
+    if (witness.lease && witness.promise) return out + " This director has the lease, and the promise of the others.\n";
+    if (witness.lease) return out + " This director serves by the lease alone.\n";
+    if (witness.promise) return out + " This director serves by the promise of the others alone.\n";
+    return out + "\n";
+}
+
 struct ListMembers : Command {
     void declare(CLI::App& /*app*/) override {}
     int run(const Context& context) override {
@@ -55,7 +65,7 @@ struct ListMembers : Command {
                        member.is_connected ? Cell{"connected", Style::good} : Cell{"unreachable", Style::bad},
                        {member.is_connected ? report_of(cluster, member) : member.reason, Style::dim}});
         }
-        return print(table.render(view.color, view.width));
+        return print(table.render(view.color, view.width) + witness_text(cluster.witness));
     }
 };
 
@@ -162,7 +172,26 @@ struct Rekey : Command {
     }
 };
 
+class Takeover : public Command {
+public:
+    void declare(CLI::App& app) override {
+        app.add_flag("--force", force_, "the other directors are switched off");
+        app.footer("If another director still serves, there will be two masters.");
+    }
+    int run(const Context& context) override {
+        const auto answer = change_cluster(context, {"Takeover", {CallOptions{{"force", force_}}}}, "lvsd");
+        if (!answer) return report_error(answer.error());
+        if (context.json) return report_json(*answer);
+        return print(
+            "This director takes over. The witness counts again as soon as it or the other directors are back.\n");
+    }
+
+private:
+    bool force_ = false;
+};
+
 constexpr std::array kCluster{
+    CommandRow{"takeover", "serve although the master and the witness are both gone", make_command<Takeover>},
     CommandRow{"cluster", "list the members of the cluster, or change them", make_command<ListMembers>},
     CommandRow{"cluster init", "make a cluster, and print the token with which a director joins it",
                make_command<Init>},

@@ -101,6 +101,9 @@ struct OverrideRouter {
     std::string router{};
     RouterAction action = RouterAction::hold;
 };
+struct Takeover {  // serve without the lease of the witness
+    bool force = false;
+};
 struct Leave {
     bool force = false;  // even if no other director announces anything
 };
@@ -120,8 +123,9 @@ struct ClusterRemove {
 };
 struct ClusterRekey {};
 
-using Command = std::variant<Plan, Apply, Rollback, Confirm, OverrideServer, AddServer, RemoveServer, CountConnections,
-                             OverrideRouter, Leave, Join, ClusterInit, ClusterJoin, ClusterRemove, ClusterRekey>;
+using Command =
+    std::variant<Plan, Apply, Rollback, Confirm, OverrideServer, AddServer, RemoveServer, CountConnections,
+                 OverrideRouter, Takeover, Leave, Join, ClusterInit, ClusterJoin, ClusterRemove, ClusterRekey>;
 
 // ---- answers
 

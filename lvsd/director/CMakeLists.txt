@@ -2,7 +2,8 @@
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 lvs_apart(items.cpp)  # the other files must not see the templates of lvsd/cluster/schema.hpp
 lvs_library(lvs_director director.cpp full_nat.cpp handoff.cpp handoff_writer.cpp items.cpp lifecycle.cpp output.cpp
-    addresses/address_conflicts.cpp addresses/announced_routes.cpp addresses/moves.cpp addresses/virtual_routers.cpp
+    addresses/address_conflicts.cpp addresses/announced_routes.cpp addresses/virtual_routers.cpp
+    addresses/moves.cpp addresses/witness_agent.cpp
     addresses/mastership.cpp addresses/neighbors.cpp addresses/router_groups.cpp
     cluster/choices.cpp cluster/cluster_agent.cpp cluster/cluster_requests.cpp cluster/server_orders.cpp
     commands/commands.cpp commands/replies.cpp commands/server_commands.cpp
@@ -16,7 +17,8 @@ lvs_library(lvs_director director.cpp full_nat.cpp handoff.cpp handoff_writer.cp
     status/check_command.cpp status/failed_clients.cpp
     status/cluster_status.cpp status/event_of.cpp status/kernel_status.cpp status/snapshot.cpp status/traffic.cpp)
 target_link_libraries(lvs_director PUBLIC lvs_acme lvs_config lvs_engine lvs_state lvs_metrics lvs_peers lvs_checkers lvs_proxy
-    lvs_cluster lvs_vrrp lvs_runner lvs_resolver lvs_announce lvs_preflight lvs_warden lvs_firewall PRIVATE lvs_protobuf Boost::json)
+    lvs_cluster lvs_vrrp lvs_runner lvs_resolver lvs_announce lvs_preflight lvs_warden lvs_witness
+    lvs_firewall PRIVATE lvs_protobuf Boost::json)
 lvs_library(lvs_director_io io/change_backlog.cpp io/checker_status.cpp io/config_loader.cpp io/main_loop.cpp
     io/address_io.cpp io/file_io.cpp io/handoff_io.cpp io/ipvs_io.cpp io/link_io.cpp io/operator_io.cpp io/proxy_io.cpp
     io/run.cpp io/status_publisher.cpp io/watchdog.cpp io/drivers/conflict_detector.cpp

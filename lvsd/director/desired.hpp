@@ -110,6 +110,8 @@ struct Desired {
     Versioned<std::vector<peers::Stance>> stances;        // likewise
     Versioned<std::map<std::string, vrrp::Veto>> vetoes;  // by router; they count from the step that has set them
     Versioned<Probes> probes;
+    Versioned<std::optional<model::Grants>> grants;  // absent: there is no witness
+    Versioned<bool> can_get_grants{true};            // or it needs none
     Versioned<std::optional<warden::WardenConfig>> warden;
     const Handoff* handoff = nullptr;  // for the state directory, and from `taking_over` on for the warden
 
@@ -185,7 +187,7 @@ struct ResetSessions {};        // the listed servers have left the table
 struct KillOrphanedProxies {};  // former lvsd-proxy processes that share no memory with this lvsd
 using Effect = std::variant<Emit, EmitChanges, LogWarning, Reply, ReadConfig, LookUp, ReadHost, ReadTable, ReadServices,
                             RunChecks, Steer, SendGarp, SendConnections, ListSessions, ResetSessions,
-                            KillOrphanedProxies, WriteFiles, cluster::LinkCommand>;
+                            KillOrphanedProxies, WriteFiles, cluster::LinkCommand, peers::Ballot, witness::Request>;
 
 struct Outbox {
     std::optional<engine::Patch> patch;  // absent: IPVS is not concerned

@@ -17,8 +17,8 @@ bool is_input_of(const Input& input) {
 
 // It usually repeats known facts. Otherwise the generation or the deadline of its part shows the change.
 bool is_periodic(const Input& input) {
-    return is_input_of<CheckRun, CheckSkipped, HostFacts, CertificatesRead, RoutersRead, ReachRead, peers::Partners>(
-        input);
+    return is_input_of<CheckRun, CheckSkipped, HostFacts, CertificatesRead, RoutersRead, ReachRead, peers::Partners,
+                       model::Demand, peers::Ballot, witness::Answer>(input);
 }
 
 // It needs a step, but the status shows only its consequences.
@@ -90,7 +90,13 @@ void Director::route(Time now, Input& input) {
         [&](RoleRead& role) { routers_.on_role(now, role); },
         [&](RoutersRead& read) { mastership_.on_routers(std::move(read)); },
         [&](ReachRead& read) { mastership_.on_reach(std::move(read)); },
-        [&](peers::Partners& partners) { mastership_.on_partners(std::move(partners)); },
+        [&](peers::Partners& partners) {
+            witness_.on_partners(partners);
+            mastership_.on_partners(std::move(partners));
+        },
+        [&](model::Demand& demand) { witness_.on_demand(now, std::move(demand)); },
+        [&](peers::Ballot& ballot) { witness_.on_ballot(now, ballot); },
+        [&](witness::Answer& answer) { witness_.on_answer(answer); },
         [&](ConnectionsSent& sent) { routers_.on_sent(std::move(sent)); },
         [&](cluster::LinkEvent& event) { cluster_.on_event(now, event); },
         [&](ClusterStored& stored) { cluster_.on_stored(now, stored); },
@@ -133,6 +139,7 @@ void Director::update(Time now, const Observed& observed) {
     const bool is_withdrawn = routes_.announcer().membership() != peers::Membership::leaving;
     routers_.update_moves(now, observed, desired().phase == Phase::leaving && is_withdrawn);
     reloader_.update(now, observed);
+    witness_.update(now);
     config_.update_orders(now);
     config_.begin_lookups(now);
     poller_.update(now, observed);
@@ -142,7 +149,7 @@ void Director::update(Time now, const Observed& observed) {
     // already, and the sync daemons that would refuse a server have been told to stop.
     if (config_.resolutions() == resolutions) {
         proxy_.update();
-        table_.update(now, observed);
+        table_.update(now, observed, witness_.expiring());
     }
     table_.close_sessions(now, observed);
 }

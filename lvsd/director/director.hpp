@@ -81,12 +81,13 @@ private:
     Mastership mastership_{start_.id, config_, out_};
     VirtualRouters routers_{config_, cluster_.replica(), handoff_, out_};
     AnnouncedRoutes routes_;
+    WitnessAgent witness_{config_, cluster_.replica(), handoff_, out_};
     Reloader reloader_{config_, host_, cluster_, tls_, health_.self_check(), lifecycle_, out_};
-    Commands commands_{config_, cluster_, handoff_, reloader_, routers_, routes_, out_};
+    Commands commands_{config_, cluster_, handoff_, reloader_, routers_, routes_, witness_, out_};
     // In the order of their problems in the status.
-    const std::vector<Part*> parts_{&tls_,     &lifecycle_, &handoff_,  &health_,   &config_,
-                                    &routers_, &cluster_,   &host_,     &poller_,   &table_,
-                                    &proxy_,   &routes_,    &reloader_, &commands_, &mastership_};
+    const std::vector<Part*> parts_{&tls_,     &lifecycle_, &handoff_,  &health_,    &config_, &routers_,
+                                    &cluster_, &host_,      &poller_,   &table_,     &proxy_,  &routes_,
+                                    &witness_, &reloader_,  &commands_, &mastership_};
 
     std::uint64_t visible_inputs_ = 0, internal_inputs_ = 0;  // how many have come
     LastSeen stepped_;  // as the last step began, so a step that changes the status is followed by another one

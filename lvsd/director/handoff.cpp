@@ -185,6 +185,7 @@ private:
         if (has("sysctl") && get("sysctl").contains('/')) return false;
         if (has("sysctl")) out_.sysctls.emplace(get("sysctl"), get("was"));
         if (has("proxy")) out_.proxies.push_back({get<std::uint32_t>("proxy"), get<std::uint64_t>("started")});
+        out_.is_forced |= has("forced");
         out_.filters_clients |= has("client_filter");
         const bool is_srv = has("srv_name");
         if (!has("host_name") && !is_srv) return true;
@@ -270,6 +271,7 @@ std::string print_handoff(const Handoff& handoff, const Machine& machine) {
         add_line(out, {{"sysctl", name}, {"was", value}});
     for (const auto& [pid, started] : handoff.proxies)
         add_line(out, {{"proxy", pid}, {"started", started}});
+    if (handoff.is_forced) add_line(out, {{"forced", true}});
     if (handoff.filters_clients) add_line(out, {{"client_filter", true}});
     for (const auto& [key, records] : handoff.hosts)
         for (const auto& each : records)

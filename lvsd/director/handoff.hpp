@@ -54,6 +54,7 @@ struct Handoff {
     ipvs::SysctlValues sysctls;    // the values that lvsd found, and restores when it stops
     std::vector<Process> proxies;  // lvsd-proxy processes; those of a former lvsd finish their connections
 
+    bool is_forced = false;        // by lvsctl takeover --force
     bool filters_clients = false;  // nftables may have the table for `allow` and `deny`
     model::HostAddresses hosts;    // the addresses of host names; they count only in the warden's copy
     friend bool operator==(const Handoff&, const Handoff&) = default;

@@ -17,9 +17,12 @@
 #include "lvsd/director/proxy/proxied_services.hpp"
 #include "lvsd/director/tls/certificates.hpp"
 #include "lvsd/director/tls/tls.hpp"
+#include "lvsd/model/grants.hpp"
 #include "lvsd/peers/stance.hpp"
+#include "lvsd/peers/vote.hpp"
 #include "lvsd/proxy/move.hpp"
 #include "lvsd/runner/command.hpp"
+#include "lvsd/witness/exchange.hpp"
 #include "vrrp/event.hpp"
 
 namespace lvs::director {
@@ -130,10 +133,11 @@ struct ConnectionsSent {  // answers SendConnections
     std::string error;  // why a failover would break connections; empty: it would not
 };
 struct SessionsListed {};  // answers ListSessions
-using Input = std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
-                           ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead,
-                           RoutersRead, ReachRead, peers::Partners, Stored, ConnectionsSent, SessionsListed,
-                           cluster::LinkEvent, FilesWritten, ClusterStored, AcmeReported>;
+using Input =
+    std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
+                 ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead, RoutersRead,
+                 ReachRead, peers::Partners, Stored, ConnectionsSent, SessionsListed, cluster::LinkEvent, FilesWritten,
+                 ClusterStored, AcmeReported, model::Demand, peers::Ballot, witness::Answer>;
 
 // The drivers have seen the Desired of the last step, and may still be working on it.
 struct Observed {

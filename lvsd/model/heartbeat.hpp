@@ -25,10 +25,10 @@ inline constexpr std::size_t kMaxHeartbeatSize = 8192;  // bytes
 class Heartbeat {
 public:
     virtual ~Heartbeat() = default;
-    // lvsd has just sent these IP packets. `mac`: their source MAC address; empty: the interface's. Returns 0 or an
-    // errno.
+    // lvsd has just sent these IP packets. `mac`: their source MAC address; empty: the interface's.
+    // `at_most` shortens the lease. Returns 0 or an errno.
     [[nodiscard]] virtual int renew(const HeartbeatKey& key, std::span<const std::uint8_t> packets,
-                                    std::span<const std::uint8_t> mac, Duration interval) = 0;
+                                    std::span<const std::uint8_t> mac, Duration interval, Duration at_most) = 0;
     virtual void end(const HeartbeatKey& key) = 0;
     // The time since the last advert of lvsd or the module. Absent: the module does not know this router.
     [[nodiscard]] virtual std::optional<Duration> silence(const HeartbeatKey& key) = 0;

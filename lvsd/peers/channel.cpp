@@ -340,7 +340,11 @@ void Channel::on_member(Time now, const Arrival& arrival, const Message& message
         from.learn_stances(now, message);
         out.has_stances = true;
     }
+    if (message.kind == Kind::vote && !settings_.key.empty())
+        out.ballots.push_back({member.last_report.id, message.vote});
     if (message.kind == Kind::bye) {
+        if (message.is_final && !settings_.key.empty())
+            out.ballots.push_back({member.last_report.id, {Vote::Kind::release}});
         from.session = 0;
         member.state = PeerState::stopped;
         member.is_final = message.is_final;

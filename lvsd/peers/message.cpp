@@ -24,6 +24,7 @@ struct Body {  // the members of a Message that follow its header, as far as its
     std::optional<bool> is_final;
     std::vector<Stance> stances;
     std::vector<IpAddress> addresses;
+    std::optional<Vote> vote;
 };
 
 }  // namespace lvs::peers
@@ -44,7 +45,9 @@ LVS_PROTO_FIELDS(peers::Choice, service, server, rank);
 LVS_PROTO_FIELDS(peers::AdvertSource, router, address, multicast);
 LVS_PROTO_FIELDS(peers::Stance, group, vrid, is_master, is_ready, is_behind, priority, handicap, misses_adverts,
                  is_missed, cuts, reach, pools, unserved, drain_time, wants_to_preempt, successor, hints);
-LVS_PROTO_FIELDS(peers::Body, ids, is_mutual, report, branch, sums, choices, sources, is_final, stances, addresses);
+LVS_PROTO_FIELDS(peers::Vote, kind, stamp, standing, addresses, directors);
+LVS_PROTO_FIELDS(peers::Body, ids, is_mutual, report, branch, sums, choices, sources, is_final, stances, addresses,
+                 vote);
 
 }  // namespace lvs::protobuf
 
@@ -128,6 +131,10 @@ void limit(Body& body) {
     for (auto& source : body.sources)
         source.multicast = std::min(source.multicast, model::Multicast::dropped);
     if (body.report) limit(*body.report);
+    if (body.vote) {
+        limit_size(body.vote->addresses, kAddressesPerVote);
+        limit_size(body.vote->directors, 2 * kMaxMembers);
+    }
     if (body.sums) {
         limit_text(body.sums->first.object, kMaxName);
         limit_text(body.sums->first.key, kMaxName);
@@ -167,6 +174,9 @@ std::string write_body(const Message& message) {
         case Kind::sources:
             body.sources = message.sources;
             break;
+        case Kind::vote:
+            body.vote = message.vote;
+            break;
         case Kind::stances:
             body.stances = message.stances;
             body.addresses = message.addresses;
@@ -189,6 +199,7 @@ bool read_body(std::span<const std::uint8_t> bytes, Message& out) {
     out.sources = std::move(body->sources);
     out.stances = std::move(body->stances);
     out.addresses = std::move(body->addresses);
+    if (body->vote) out.vote = std::move(*body->vote);
     out.is_final = body->is_final.value_or(false);
     out.branch = body->branch.value_or(Branch{});
     if (out.branch.digits > 16) return false;

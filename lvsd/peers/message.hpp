@@ -34,6 +34,7 @@ inline constexpr std::size_t kMaxMessage = 1232;  // fits into one packet on eve
 inline constexpr std::size_t kRolesPerMessage = 32;
 inline constexpr std::size_t kIdsPerMessage = 8;
 inline constexpr std::size_t kChoicesPerMessage = 52;
+inline constexpr std::size_t kAddressesPerVote = 48;
 inline constexpr std::size_t kSourcesPerMessage = 37;
 inline constexpr std::size_t kRoomForStances = kMaxMessage - kHeader - 18 * kMaxNetworks;
 [[nodiscard]] inline std::size_t max_size_of(const Stance& stance) {  // bytes in a message
@@ -50,6 +51,7 @@ enum class Kind : std::uint8_t {
     choices = 7,    // follows a report, which has no room for them
     sources = 8,    // likewise
     stances = 9,    // likewise, and at once after a change; only with a key
+    vote = 10,      // only with a key
 };
 
 struct Message {
@@ -69,6 +71,7 @@ struct Message {
     bool is_final = false;                // in a bye: this is no restart, so the sender's connections end
     std::vector<Stance> stances{};        // they fit into kRoomForStances
     std::vector<IpAddress> addresses{};   // with stances: the sender's Settings::networks
+    Vote vote{};                          // with at most kAddressesPerVote
     friend bool operator==(const Message&, const Message&) = default;
 };
 

@@ -55,6 +55,7 @@
 #include "lvsd/model/unicast_adverts.hpp"
 #include "lvsd/peers/config_digest.hpp"
 #include "lvsd/peers/stance.hpp"
+#include "lvsd/peers/vote.hpp"
 
 namespace lvs::peers {
 
@@ -251,7 +252,8 @@ struct Notice {  // an event that concerns another director
 struct Effects {
     std::vector<Datagram> send;
     std::vector<Notice> notices;
-    bool has_stances = false;  // some have arrived
+    std::vector<Ballot> ballots;  // they have arrived
+    bool has_stances = false;     // some have arrived
 };
 
 struct Arrival {
@@ -282,6 +284,7 @@ public:
     void set_choices(Time now, std::vector<Choice> choices, Effects& out);
     void set_routers(Time now, std::vector<OwnRouter> routers, Effects& out);
     void set_stances(std::vector<Stance> stances, Effects& out);  // sends the changed ones at once
+    void send_ballot(const Ballot& ballot, Effects& out);         // on all paths, and only with a key
     void receive(Time now, const Arrival& arrival, std::span<const std::uint8_t> bytes, Effects& out);
     // Call it at next(), after passing all pending datagrams to receive().
     void tick(Time now, Effects& out);

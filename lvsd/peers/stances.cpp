@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The part of the channel that needs a key: stances, and the networks that two directors share.
+// The part of the channel that needs a key: stances, votes, and the networks that two directors share.
 #include <algorithm>
 #include <utility>
 
@@ -76,6 +76,26 @@ Partners Channel::partners() const {
             partner.stances.emplace(group, remote.stance);
     }
     return out;
+}
+
+// ---- votes ------------------------------------------------------------------------------------------------
+
+void Channel::send_ballot(const Ballot& ballot, Effects& out) {
+    if (settings_.key.empty()) return;
+    Message message;
+    message.kind = Kind::vote;
+    message.vote = ballot.vote;
+    for (std::span rest(ballot.vote.addresses); !rest.empty(); rest = rest.subspan(message.vote.addresses.size())) {
+        const auto part = rest.first(std::min(rest.size(), kAddressesPerVote));
+        message.vote.addresses.assign(part.begin(), part.end());
+        for (const auto& known : known_) {
+            if (known.session == 0 || (ballot.director != 0 && ballot.director != known.member.last_report.id))
+                continue;
+            message.to = known.session;
+            for (const auto& path : known.member.paths)
+                send(message, path.address, path.interface, out);
+        }
+    }
 }
 
 // ---- networks ---------------------------------------------------------------------------------------------

@@ -11,6 +11,8 @@ namespace lvs::state {
 
 enum class AlertKind : std::uint8_t {
     two_masters,
+    no_lease,
+    witness,
     cluster,
     no_standby,
     alone,
@@ -76,6 +78,8 @@ struct AlertKindRow {
 
 inline constexpr std::array kAlertKinds{
     AlertKindRow{AlertKind::two_masters, "two-masters", Severity::urgent, NoticedBy::all},
+    AlertKindRow{AlertKind::no_lease, "no-lease", Severity::urgent, NoticedBy::self},
+    AlertKindRow{AlertKind::witness, "witness", Severity::warning, NoticedBy::self},
     AlertKindRow{AlertKind::cluster, "cluster", Severity::warning, NoticedBy::all},
     AlertKindRow{AlertKind::no_standby, "no-standby", Severity::urgent, NoticedBy::all},
     AlertKindRow{AlertKind::alone, "alone", Severity::warning, NoticedBy::all},

@@ -271,6 +271,15 @@ void fields(V& visit, S& s) {
     visit("confirm_deadline_us", s.confirm_deadline);
 }
 
+template <class V, Either<Witness> S>
+void fields(V& visit, S& s) {
+    visit("configured", s.configured);
+    visit("reachable", s.reachable);
+    visit("lease", s.lease);
+    visit("promise", s.promise);
+    visit("forced", s.forced);
+}
+
 template <class V, Either<Cluster> S>
 void fields(V& visit, S& s) {
     visit("name", s.name);
@@ -284,6 +293,7 @@ void fields(V& visit, S& s) {
     visit("announces", s.announces);
     visit("announcing", s.is_announcing);
     visit("replicates", s.replicates);
+    visit("witness", s.witness);
     visit("history", s.history);
 }
 

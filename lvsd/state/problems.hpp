@@ -13,6 +13,8 @@ enum class Cause : std::uint8_t {
     listen,
     starting,
     resuming,
+    no_lease,  // subject: the addresses
+    takeover_forced,
     routers_not_running,
     two_masters,  // subject: the other director, as for the next three
     other_config,
@@ -21,6 +23,9 @@ enum class Cause : std::uint8_t {
     network_lost,  // subject: the interface
     adverts_lost,
     cluster_link,  // subject: the address that does not answer, if it is only one
+    witness_failed,
+    witness_without_key,
+    leased_elsewhere,  // subject: the address; detail: the director
     clone,
     replication,
     replication_key,   // a member has another key

@@ -328,6 +328,14 @@ struct Revision {  // a configuration in this director's history
     friend bool operator==(const Revision&, const Revision&) = default;
 };
 
+struct Witness {
+    bool configured = false;
+    bool reachable = false;               // etcd has answered within the last two seconds
+    bool lease = false, promise = false;  // this director holds virtual addresses, and has this reason for all of them
+    bool forced = false;                  // an operator has let it serve without a reason
+    friend bool operator==(const Witness&, const Witness&) = default;
+};
+
 struct Cluster {
     std::string name;             // this director's name, as the others show it
     bool channel = false;         // it is on
@@ -335,11 +343,12 @@ struct Cluster {
     std::vector<Peer> directors;  // the others
     NamedCounters ignored;        // messages on the channel that were not used, by reason
     Membership membership = Membership::none;
-    std::string membership_reason;                      // while leaving and after: "no traffic for 1s"
-    std::string announces;                              // "192.0.2.10, 192.0.2.11 (low preference)", "nothing"
-    bool is_announcing = false;                         // at least one address
-    bool replicates = false;                            // the replication link is on
-    std::vector<Revision> history;                      // the oldest first
+    std::string membership_reason;  // while leaving and after: "no traffic for 1s"
+    std::string announces;          // "192.0.2.10, 192.0.2.11 (low preference)", "nothing"
+    bool is_announcing = false;     // at least one address
+    bool replicates = false;        // the replication link is on
+    std::vector<Revision> history;  // the oldest first
+    Witness witness{};
     [[nodiscard]] std::vector<Peer> peers() const;      // the directors with a report on the cluster link
     [[nodiscard]] std::vector<Member> members() const;  // sorted by name
     friend bool operator==(const Cluster&, const Cluster&) = default;

@@ -2,6 +2,7 @@
 #include "lvsd/warden/warden.hpp"
 
 #include <algorithm>
+#include <sstream>
 
 #include "lvsd/model/host_addresses.hpp"
 
@@ -21,6 +22,24 @@ std::optional<WardenConfig> warden_config_of(const model::Config& config) {
 
 Duration longest_silence(const WardenConfig& config) {
     return config.table != 0 ? kShortestHang : Duration(std::chrono::hours(1));
+}
+
+std::string print_grants(const std::optional<model::Grants>& grants) {
+    if (!grants) return "off";
+    std::string out;
+    for (const auto& [address, end] : grants->ends)
+        out += to_string(address) + " " + std::to_string(end.time_since_epoch().count()) + "\n";
+    return out;
+}
+
+std::optional<model::Grants> parse_grants(std::string_view text) {
+    if (text == "off") return std::nullopt;
+    model::Grants out;
+    std::istringstream lines{std::string(text)};
+    std::string word;
+    for (Duration::rep end = 0; lines >> word >> end;)
+        if (const auto address = IpAddress::parse(word)) out.ends[*address] = Time(Duration(end));
+    return out;
 }
 
 Lease::Lease(Time now, Duration lease, std::optional<Duration> proxy_lease) : end_(now + lease) {

@@ -21,6 +21,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "lvsd/model/grants.hpp"
 #include "lvsd/model/model.hpp"
 
 namespace lvs::warden {
@@ -62,6 +63,12 @@ private:
     std::optional<Time> lowering_, successor_;
     bool has_lowered_ = false;
 };
+
+// A starting lvsd renews the grants of the routers that the warden still runs. Absent: they need none any more.
+// The text has an address and a time in each line; a line that cannot be read grants nothing.
+inline constexpr std::size_t kMaxGrantsText = 64 * (model::kMaxGrants + 1);
+[[nodiscard]] std::string print_grants(const std::optional<model::Grants>& grants);
+[[nodiscard]] std::optional<model::Grants> parse_grants(std::string_view text);
 
 // Messages of one byte: a sign of life, and the warden's reply if it has withdrawn the routes meanwhile.
 inline constexpr std::uint8_t kAlive = 'a', kLapsed = 'l';

@@ -10,6 +10,8 @@ endforeach()
 add_test(NAME lint.mutant_table COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mutants.py --check)
 add_test(NAME lint.cluster_mutant_table
     COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/../sim/cluster/mutants.py --check)
+add_test(NAME lint.witness_mutant_table
+    COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/../sim/cluster/mutants.py --check --simulator witness)
 add_test(NAME lint.mutant_table.self_test
     COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mutants.py --self-test)
 add_test(NAME lint.format COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/format.py)

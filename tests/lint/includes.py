@@ -31,7 +31,7 @@ MAY_INCLUDE = {
     "vrrp": set(),
     "ipvs": set(),
     "acme": {"proxy"},
-    "witness": {"proxy", "runner"},
+    "witness": {"peers", "proxy", "runner"},
     "import": {"checkers", "config"},
     "checkers": {"runner"},
     "engine": {"config", "ipvs"},

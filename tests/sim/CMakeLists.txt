@@ -39,4 +39,7 @@ lvs_simulator(proxy_sim 300 10000 LIBS lvs_proxy SOURCES proxy_sim.cpp)
 # Certificates, ACME and ticket keys.
 lvs_simulator(tls_sim 5 200 LIBS lvs_director SOURCES tls_sim.cpp)
 
+# One holder of each address, by promises and the lease in etcd.
+lvs_simulator(witness_sim 30 5000 LIBS lvs_witness lvs_vrrp SOURCES witness/main.cpp)
+
 add_subdirectory(cluster)

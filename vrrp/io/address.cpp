@@ -18,6 +18,7 @@
 #include <ranges>
 
 #include "lvsd/base/hash.hpp"
+#include "lvsd/runtime/clock.hpp"
 #include "lvsd/runtime/rtnetlink.hpp"
 
 namespace lvs::vrrp::io {
@@ -46,12 +47,17 @@ Addr make_address(int index, const model::VirtualAddress& prefix) {
     return address;
 }
 
-netlink::Bytes add_message(int index, const model::VirtualAddress& prefix, bool on_device) {
-    const auto address = make_address(index, prefix);
-    const auto message = netlink::build(rtnl_addr_build_add_request, address.get(), NLM_F_EXCL);
+netlink::Bytes add_message(const Addr& address, bool on_device, int flags) {
+    const auto message = netlink::build(rtnl_addr_build_add_request, address.get(), flags);
     nla_put_u8(message.get(), IFA_PROTO, kAddressMark);  // unknown to kernels before 5.18, which ignore it
     if (on_device) nla_put_u32(message.get(), IFA_RT_PRIORITY, kRouteMetric);
     return netlink::bytes_of(message);
+}
+
+// The dummy address of RFC 7600, or one of the discard prefix of RFC 6666.
+Prefix stand_in_for(const IpAddress& address) {
+    if (address.is_v4()) return {*IpAddress::parse("192.0.0.8"), 32};
+    return {*IpAddress::parse("100::6c"), 128};
 }
 
 netlink::Bytes remove_message(int index, const Prefix& prefix) {
@@ -67,13 +73,22 @@ AddressSet::AddressSet(int index, Plan plan, std::shared_ptr<Device> device)
       plan_(std::move(plan)),
       ours_(plan_.addresses.size(), false),
       our_routes_(plan_.routes.size(), false) {
-    for (std::size_t i = 0; i < plan_.addresses.size(); ++i) {
-        const int named = plan_.places[i];
-        const int place = named != 0 ? named : index;
-        add_.push_back(add_message(place, plan_.addresses[i], device_ != nullptr && named == 0));
-    }
+    for (std::size_t i = 0; i < plan_.addresses.size(); ++i)
+        add_.push_back(message(i, std::nullopt, NLM_F_EXCL));
     for (const auto& route : plan_.routes)
         routes_id_ += hash_of({reinterpret_cast<const char*>(route.add.data()), route.add.size()});
+}
+
+// The kernel gives the lifetime of an IPv6 address to the route of its subnet, even if the host needs that route for an
+// address of its own (findings/ipv6-lifetime-takes-route.sh).
+netlink::Bytes AddressSet::message(std::size_t i, std::optional<std::uint32_t> lifetime, int flags) const {
+    const auto address = make_address(placed(i).index, plan_.addresses[i]);
+    if (lifetime) {
+        rtnl_addr_set_valid_lifetime(address.get(), *lifetime);
+        if (plan_.addresses[i].address.is_v4()) rtnl_addr_set_preferred_lifetime(address.get(), *lifetime);
+        if (plan_.has_subnet[i]) rtnl_addr_set_flags(address.get(), IFA_F_NOPREFIXROUTE);
+    }
+    return add_message(address, device_ != nullptr && plan_.places[i] == 0, flags);
 }
 
 // Sets the interface index in the messages, which were built before the device existed.
@@ -153,7 +168,8 @@ void AddressWriter::run() {
             continue;
         }
         if (job.kind == AddressJob::Kind::quit) return;
-        const auto result = carry_out(job);
+        auto result = carry_out(job);
+        if (!leftovers_) result.withdrawals = withdrawals_;
         while (!results_.push(result) && !stopping_) {  // the VRRP thread will empty the ring
             results_ready_.notify();
             std::this_thread::sleep_for(std::chrono::milliseconds(1));
@@ -174,9 +190,14 @@ AddressResult AddressWriter::carry_out(const AddressJob& job) {
         probe(job, result);
         return result;
     }
+    if (job.kind == Kind::set_grants) grants_ = job.grants;
+    if (job.kind == Kind::confirm_grants && grants_) withdrawals_ = grants_->withdrawals;
+    if (!job.set) return result;
     auto& set = *job.set;
     if (job.kind == Kind::prepare) {
         (void)ready(set, false, result);
+    } else if (job.kind == Kind::renew) {
+        renew(set);
     } else if (job.kind == Kind::remove_stray) {
         result.error = remove_from_kernel({job.foreign}).front();
         result.failed = job.foreign.prefix.address;
@@ -243,12 +264,45 @@ void AddressWriter::inherit(AddressSet& set, AddressSet& old_set) {
         }
 }
 
+// In whole seconds. 0: the address has no grant. Absent: it needs none.
+std::optional<std::uint32_t> AddressWriter::lifetime_of(const AddressSet& set, std::size_t i) const {
+    if (!grants_) return std::nullopt;
+    const auto left = std::max(grants_->end_of(set.plan_.needed[i]) - monotonic_now(), Duration{});
+    return static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::seconds>(left).count());
+}
+
+// A lifetime begins when the kernel gets it, so such messages go one by one.
+std::vector<int> AddressWriter::add_to_kernel(AddressSet& set, std::size_t from, std::size_t to) {
+    if (!grants_) return netlink_.batch(std::span(set.add_).subspan(from, to - from));
+    std::vector<int> errors;
+    for (std::size_t i = from; i < to; ++i) {
+        const auto lifetime = lifetime_of(set, i);
+        auto message = set.message(i, lifetime, NLM_F_EXCL);
+        errors.push_back(lifetime == 0U ? ENOKEY : netlink_.request(message).error);
+    }
+    return errors;
+}
+
+// If a renewal fails, the address expires. Its owner then adds it again, and reports the error.
+void AddressWriter::renew(AddressSet& set) {
+    for (std::size_t i = 0; i < set.ours_.size(); ++i) {
+        if (!set.ours_[i]) continue;
+        if (const auto lifetime = lifetime_of(set, i); lifetime != 0U) {
+            auto message = set.message(i, lifetime, NLM_F_REPLACE);
+            (void)netlink_.request(message);
+        } else {
+            set.ours_[i] = remove_from_kernel({set.placed(i)}).front() != 0;
+        }
+    }
+}
+
 void AddressWriter::add(AddressSet& set, AddressSet* old_set, AddressResult& result) {
     for (std::size_t from = 0; from < set.add_.size() && set.wanted.load(); from += kChunk) {
         const auto to = std::min(from + kChunk, set.add_.size());
-        const auto errors = netlink_.batch(std::span(set.add_).subspan(from, to - from));
+        const auto errors = add_to_kernel(set, from, to);
         for (std::size_t i = from; i < to; ++i) {
             const int error = errors[i - from];
+            if (error == ENOKEY) continue;
             if (error == 0 && set.ours_[i] && !result.restored) result.restored = set.plan_.addresses[i].address;
             const auto [place, prefix] = set.placed(i);
             const bool was_left = leftovers_ && leftovers_->erase({place, prefix}) != 0;
@@ -348,8 +402,11 @@ void AddressWriter::probe(const AddressJob& job, AddressResult& result) {
     if (job.probes_device && set.device_) (void)devices_.set_up(*set.device_, false);
     for (std::size_t i = 0; i < set.add_.size(); ++i) {
         if (set.plan_.addresses[i].address != job.probed) continue;
-        const int error = netlink_.request(set.add_[i]).error;
-        if (error == 0) remove_from_kernel({set.placed(i)});
+        auto tried = set.placed(i);
+        if (grants_) tried.prefix = stand_in_for(tried.prefix.address);  // the master has the grant
+        auto message = grants_ ? add_message(make_address(tried.index, tried.prefix), false, NLM_F_EXCL) : set.add_[i];
+        const int error = netlink_.request(message).error;
+        if (error == 0) remove_from_kernel({tried});
         result.error = error == EEXIST ? 0 : error;
         result.failed = job.probed;
     }

@@ -31,6 +31,8 @@ struct Plan {
     std::vector<model::VirtualAddress> addresses;
     std::vector<int> places;            // for each address the index of the interface that it names, or 0
     std::vector<RouteMessages> routes;  // routes and rules; added in this order, removed in reverse
+    std::vector<IpAddress> needed{};    // for each address, as in Placement
+    std::vector<bool> has_subnet{};     // likewise
 };
 
 class AddressSet {
@@ -41,6 +43,7 @@ public:
     [[nodiscard]] int index() const { return index_; }
     [[nodiscard]] const std::shared_ptr<Device>& device() const { return device_; }
     [[nodiscard]] std::uint64_t routes_id() const { return routes_id_; }  // a hash of routes and rules; 0: it has none
+    [[nodiscard]] bool has_subnet_of(std::size_t i) const { return plan_.has_subnet[i]; }
 
     // False when the router has left the master state: an unfinished addition then stops after its current chunk.
     std::atomic<bool> wanted{false};
@@ -49,6 +52,8 @@ private:
     friend class AddressWriter;
     void move_to(int index);  // address thread
     [[nodiscard]] PlacedAddress placed(std::size_t i) const;
+    // `lifetime`: in seconds; absent: for ever. `flags`: NLM_F_EXCL or NLM_F_REPLACE.
+    [[nodiscard]] netlink::Bytes message(std::size_t i, std::optional<std::uint32_t> lifetime, int flags) const;
     int index_;
     std::shared_ptr<Device> device_;  // shared with the instance, and with the set that replaces this one on a reload
     Plan plan_;
@@ -69,6 +74,9 @@ struct AddressJob {
         replace,
         destroy,
         remove_stray,
+        set_grants,
+        renew,  // gives the addresses the lifetime of their grants, and removes those without one
+        confirm_grants,
         sweep,
         sweep_with_routes,
         quit
@@ -76,11 +84,12 @@ struct AddressJob {
     Kind kind = Kind::none;
     std::uint32_t router = 0;  // copied to the result
     Family family = Family::ipv4;
-    std::shared_ptr<AddressSet> set = nullptr;       // shared: a removal can outlive its router
-    std::shared_ptr<AddressSet> old_set = nullptr;   // replace: addresses in both sets stay
-    PlacedAddress foreign{};                         // remove_stray, add_behind: an address that is not ours
-    std::optional<IpAddress> probed = std::nullopt;  // probe: the address to try
-    bool probes_device = false;                      // probe: try to set the device up
+    std::shared_ptr<AddressSet> set = nullptr;              // shared: a removal can outlive its router
+    std::shared_ptr<AddressSet> old_set = nullptr;          // replace: addresses in both sets stay
+    PlacedAddress foreign{};                                // remove_stray, add_behind: an address that is not ours
+    std::optional<IpAddress> probed = std::nullopt;         // probe: the address to try
+    bool probes_device = false;                             // probe: try to set the device up
+    std::shared_ptr<const model::Grants> grants = nullptr;  // set_grants; null: none are needed
 };
 
 struct AddressResult {
@@ -97,6 +106,7 @@ struct AddressResult {
     std::optional<IpAddress> failed_route = std::nullopt;
     std::optional<IpAddress> restored = std::nullopt;  // the first entry that was missing and added again
     bool has_any = false;                              // additions: the kernel has at least one address of the set
+    std::uint64_t withdrawals = 0;                     // as in model::Demand
     Failure removal{Problem::address_remove}, route_removal{Problem::route_remove};
 };
 
@@ -127,6 +137,10 @@ private:
     [[nodiscard]] AddressResult carry_out(const AddressJob& job);
     [[nodiscard]] bool ready(AddressSet& set, bool up, AddressResult& result);
     void add(AddressSet& set, AddressSet* old_set, AddressResult& result);  // `old_set`: null if none is replaced
+    // Adds the addresses `from` to `to`. Returns an errno for each; ENOKEY: it has no grant.
+    [[nodiscard]] std::vector<int> add_to_kernel(AddressSet& set, std::size_t from, std::size_t to);
+    [[nodiscard]] std::optional<std::uint32_t> lifetime_of(const AddressSet& set, std::size_t i) const;
+    void renew(AddressSet& set);
     void probe(const AddressJob& job, AddressResult& result);
     // With `subnet`, only the addresses that share a subnet and an interface with it.
     void remove_addresses(AddressSet& set, AddressResult& result, const PlacedAddress* subnet = nullptr);
@@ -139,6 +153,8 @@ private:
     netlink::Socket netlink_;
     MacvlanManager devices_;
     std::optional<std::set<std::pair<int, Prefix>>> leftovers_;  // absent: the sweep is over
+    std::shared_ptr<const model::Grants> grants_;
+    std::uint64_t withdrawals_ = 0;
     Wakeup jobs_ready_, results_ready_;
     Ring<AddressJob, 4096> jobs_;
     Ring<AddressResult, 4096> results_;

@@ -51,6 +51,13 @@ void AddressOwner::remove() {
     post(AddressJob::Kind::remove);
 }
 
+void AddressOwner::renew() {
+    if (!set_) return;
+    for (std::size_t i = 0; core_.machine.running() && i < placement_.addresses().size(); ++i)
+        if (set_->has_subnet_of(i) != placement_.has_subnet_of(i)) (void)replace();
+    if (core_.machine.state() == State::master) post(AddressJob::Kind::renew);
+}
+
 bool AddressOwner::replace() {
     if (!set_) return false;
     const auto old_set = set_;

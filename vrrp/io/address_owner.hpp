@@ -19,6 +19,7 @@ public:
     void drop_device();
     void add();
     void remove();
+    void renew();  // after new grants
     // Follows a change of the Placement. True: the router is master, and must announce its addresses.
     [[nodiscard]] bool replace();
     void on_result(Time now, const AddressResult& result);

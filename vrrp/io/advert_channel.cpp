@@ -118,7 +118,8 @@ void AdvertChannel::renew_heartbeat(Time now, const Advert& advert) {
         if (member.needs_copies) add(member.address);  // as far as they fit
     if (size == 0 && error == 0) return end_heartbeat();
     const auto mac = std::span(core_.mac).first(core_.router.virtual_mac ? core_.mac.size() : 0);
-    if (error == 0) error = heartbeat->renew(heartbeat_key(), {packets.data(), size}, mac, advert.interval);
+    const auto granted = core_.machine.grant_end() - now;
+    if (error == 0) error = heartbeat->renew(heartbeat_key(), {packets.data(), size}, mac, advert.interval, granted);
     if (error != 0) end_heartbeat();  // the module must not keep repeating an older advert
     reporter_.report(now, {Problem::heartbeat, error});
 }

@@ -18,4 +18,11 @@ namespace lvs::vrrp::io {
     return monotonic_now() - (boottime_now() - time);
 }
 
+// The way back. The first and the last time are not changed.
+[[nodiscard]] inline Time to_boottime(lvs::Time time) {
+    if (time == lvs::Time{} || time == lvs::Time::max()) return Time(time.time_since_epoch());
+    const auto now = boottime_now();  // first, so that a pause between the two calls makes the result earlier
+    return now + (time - monotonic_now());
+}
+
 }  // namespace lvs::vrrp::io

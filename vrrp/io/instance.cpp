@@ -183,6 +183,19 @@ void Instance::prepare(Time now, const Verdict& verdict, Overrides inherited) {
     steer(now, Adjust{verdict.adjust});
 }
 
+void Instance::obey(Time now, const model::Grants* grants) {
+    const bool lacked_some = state() == State::master && !has_all_grants();
+    grant_ends_ = ends_of(grants, placement_.needed());
+    const auto end = grant_ends_.for_machine(state());
+    if (end || !core_.machine.needs_grant()) steer(now, Grant{to_boottime(end.value_or(lvs::Time{}))});
+    if (lacked_some) addresses_.restore(now);
+}
+
+Claimant Instance::claimant() const {
+    return {placement_.needed(), core_.router.group, state() == State::master, core_.machine.ready(),
+            grant_ends_.first};
+}
+
 void Instance::promote(Time now) {
     core_.machine.handle(now, Promote{}, effects_);
     perform(now);
@@ -219,7 +232,7 @@ void Instance::perform(Time now) {
     effects_.clear();
     for (const auto& effect : effects)
         std::visit([&](const auto& one) { on(now, one); }, effect);
-    if (!core_.machine.gets_vetoes()) return;
+    if (!core_.machine.gets_vetoes() && !core_.machine.needs_grant()) return;
     const auto situation = core_.machine.situation();
     if (std::exchange(situation_, situation) != situation) core_.host.wake_owner();
 }
@@ -270,6 +283,9 @@ void Instance::after_stall(Time now) {
 
 void Instance::save_role() const {
     if (memory == nullptr) return;
+    constexpr auto kMask = (std::uint64_t{1} << 42U) - 1;
+    const auto end = std::chrono::floor<std::chrono::milliseconds>(grant_ends_.first.time_since_epoch());
+    const auto grant_ms = core_.machine.needs_grant() ? static_cast<std::uint64_t>(end.count()) + 1 : 0;
     *memory = {.place = place_of(core_.router, core_.family),
                .key = channel_.heartbeat_key(),
                .role = core_.machine.role(),
@@ -278,6 +294,7 @@ void Instance::save_role() const {
                .routes = addresses_.routes_id(),
                .checksum = channel_.checksum(),
                .held = core_.machine.held(),
+               .grant_ms = grant_ms & kMask,
                .unicast = channel_.unicast()};
 }
 

@@ -51,6 +51,8 @@ public:
     void refuse(Time now, Discard discard, const IpAddress& source, const Advert* advert = nullptr);
     [[nodiscard]] const Policy& policy() const { return channel_.policy(); }
     [[nodiscard]] Member member() const { return core_.machine.member(); }
+    void obey(Time now, const model::Grants* grants);  // null: none are needed
+    [[nodiscard]] Claimant claimant() const;
     void promote(Time now);
     void demote(Time now);
     // Sends up to `budget` announcements; true while there are more.
@@ -58,7 +60,9 @@ public:
         return announcing() && announcer_.announce(pacer, now, budget);
     }
     [[nodiscard]] int index() const { return core_.index; }
-    [[nodiscard]] bool announcing() const { return !addresses_.is_adding() && announcer_.has_more(); }
+    [[nodiscard]] bool announcing() const {
+        return has_all_grants() && !addresses_.is_adding() && announcer_.has_more();
+    }
     [[nodiscard]] Time announces_after() const { return announcer_.paused_until(); }
     [[nodiscard]] RouterStatus status() const;
 
@@ -92,6 +96,7 @@ private:
     void accept(Time now, const Advert& advert, const IpAddress& source);
     [[nodiscard]] Waiting missing(const Link* link, IpAddress& source) const;
     void begin(Time now, const Link& link, const IpAddress& source);
+    [[nodiscard]] bool has_all_grants() const { return grant_ends_.first != lvs::Time{}; }
     void follow_devices();
     void wait_for(Time now, Waiting waiting);
 
@@ -104,6 +109,7 @@ private:
     Peers peers_{core_, placement_, reporter_};
 
     Effects effects_;
+    GrantEnds grant_ends_;
     Situation situation_;    // when the owner was last woken for it
     std::uint32_t ups_ = 0;  // how often the interface came up
     Verdict verdict_;        // from its own trackers and the trackers of its group

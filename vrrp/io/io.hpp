@@ -43,6 +43,8 @@
 //     uses. A router keeps the priority that its trackers gave it until all of them have reported again.
 //   - With a `heartbeat`, our kernel module repeats a master's advert while this process sends none. After a stall or a
 //     restart a master stays master if the module's adverts had no gap.
+//   - With grants, an address is in the kernel only while it has one. Its lifetime there ends with the grant, and so do the
+//     module's adverts. That holds even if every process of lvsd is frozen or killed.
 //   - A second VrrpService in the same network namespace is refused.
 //
 // Files: service.cpp (the owner's side), router.cpp (the configuration of a router for its machine), thread.cpp (the
@@ -64,6 +66,7 @@
 #include "lvsd/model/model.hpp"
 #include "lvsd/runtime/shared_table.hpp"
 #include "vrrp/event.hpp"
+#include "vrrp/grants.hpp"
 #include "vrrp/status.hpp"
 #include "vrrp/unicast.hpp"
 #include "vrrp/vrrp.hpp"
@@ -92,9 +95,13 @@ struct SavedRole {
     std::uint64_t routes = 0;  // a hash of its routes and rules; 0: it has none
     Checksum checksum = Checksum::message;
     bool held = false;
+    std::uint64_t grant_ms : 42 = 0;  // one more than GrantEnds::first, in milliseconds; 0: it needs no grant
     Unicast unicast{};
 };
 using Roles = SharedTable<SavedRole>;
+// The masters and the grants in `roles`, which belong to the routers of `config`.
+[[nodiscard]] model::Demand saved_demand(const model::Config& config, const Roles& roles);
+[[nodiscard]] bool needs_grants(const Roles& roles);
 
 struct VrrpServiceOptions {
     std::uint32_t garp_rate = 200'000;  // GARP and NA frames per second and interface
@@ -138,6 +145,10 @@ public:
     void lower_priorities();
     // Members that are not in the list stay as they are. The advert timers do not change: the next advert has the copies.
     void set_members(const std::vector<model::AdvertMember>& members);
+
+    // Absent: no grants are needed, as before the first call. Call it before the apply() that needs them.
+    void set_grants(const std::optional<model::Grants>& grants);
+    [[nodiscard]] model::Demand demand() const;  // waits like snapshot(); event_fd() reports a change
 
     // The operator's commands. Each applies to a router and its sync group. hold(): stay backup until release().
     // failover(): a master steps down and does not preempt the next master until release(). It takes over if that

@@ -31,6 +31,9 @@ void Placement::take_addresses(const Router& router) {
     for (const auto& prefix : addresses_)
         sorted_.push_back(prefix.address);
     std::ranges::sort(sorted_);
+    needed_.clear();
+    for (const auto& prefix : addresses_)
+        needed_.push_back(granted_as(router, prefix.address));
 }
 
 void Placement::take_routes(const Router& router) {
@@ -44,6 +47,16 @@ void Placement::take_routes(const Router& router) {
 
 bool Placement::is_virtual(const IpAddress& address) const {
     return std::ranges::binary_search(sorted_, address);
+}
+
+bool Placement::has_subnet_of(std::size_t i) const {
+    const auto* other = other_of(i);
+    if (core_.family != Family::ipv6 || (other == nullptr && core_.router.virtual_mac)) return false;
+    const auto* link = core_.host.link(other != nullptr ? other->name : core_.router.interface);
+    return link != nullptr && std::ranges::any_of(link->addresses, [&](const LinkAddress& own) {
+               return own.prefix.length == addresses_[i].length && contains(own.prefix, addresses_[i].address) &&
+                      !is_virtual(own.prefix.address);
+           });
 }
 
 // RFC 9568 1.7: the owner has a virtual address as its own, outside of VRRP.
@@ -136,8 +149,11 @@ int Placement::number_of(const std::string& device) const {
 std::shared_ptr<AddressSet> Placement::new_set(std::shared_ptr<Device> device) const {
     Plan plan;
     plan.addresses = addresses_;
-    for (std::size_t i = 0; i < addresses_.size(); ++i)
+    plan.needed = needed_;
+    for (std::size_t i = 0; i < addresses_.size(); ++i) {
         plan.places.push_back(place_[i] == SIZE_MAX ? 0 : number_of(addresses_[i].device));
+        plan.has_subnet.push_back(has_subnet_of(i));
+    }
     for (const auto& route : routes_) {
         const bool local = route.type == model::RouteType::unicast &&
                            (!route.via || (route.via->is_v6() && route.via->is_link_local()) || route.onlink);

@@ -29,6 +29,8 @@ public:
     [[nodiscard]] const std::vector<model::VirtualAddress>& addresses() const { return addresses_; }
     [[nodiscard]] std::span<const std::uint8_t> wire_list() const { return wire_list_; }  // as an advert lists them
     [[nodiscard]] bool is_virtual(const IpAddress& address) const;
+    [[nodiscard]] const std::vector<IpAddress>& needed() const { return needed_; }  // the grant for each of addresses()
+    [[nodiscard]] bool has_subnet_of(std::size_t i) const;                          // by an IPv6 address of the host
     [[nodiscard]] bool owns(const Link& link) const;
     [[nodiscard]] std::optional<IpAddress> pick_source(const Link& link) const;
     [[nodiscard]] bool has_routes() const { return !routes_.empty() || !rules_.empty(); }
@@ -61,6 +63,7 @@ private:
     std::vector<Other> others_;
     std::vector<std::size_t> place_;  // for each address, its index in others_; SIZE_MAX: none named
     std::vector<IpAddress> sorted_;   // the addresses
+    std::vector<IpAddress> needed_;
     std::vector<std::uint8_t> wire_list_;
 };
 

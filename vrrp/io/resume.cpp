@@ -63,6 +63,25 @@ void VrrpThread::end_resuming() {
 
 namespace lvs::vrrp {
 
+model::Demand saved_demand(const model::Config& config, const Roles& roles) {
+    std::vector<Claimant> claimants;
+    const auto records = roles.records();
+    for (const auto& router : config.routers)
+        for (const auto family : {Family::ipv4, Family::ipv6}) {
+            const auto saved = std::ranges::find(records, place_of(router, family), &SavedRole::place);
+            if (saved == records.end()) continue;
+            Claimant claimant{.needed = needed_grants(router, family), .is_master = saved->role.state == State::master};
+            if (const auto grant_ms = static_cast<std::int64_t>(saved->grant_ms); grant_ms != 0)
+                claimant.first_end = lvs::Time(std::chrono::milliseconds(grant_ms - 1));
+            claimants.push_back(std::move(claimant));
+        }
+    return demand_of(claimants);
+}
+
+bool needs_grants(const Roles& roles) {
+    return std::ranges::any_of(roles.records(), [](const SavedRole& saved) { return saved.grant_ms != 0; });
+}
+
 std::uint64_t place_of(const model::VirtualRouter& router, Family family) {
     return mixed(hash_of(router.interface) + router.vrid.value() + (family == Family::ipv6 ? 256U : 0U));
 }

@@ -203,6 +203,23 @@ void VrrpService::yield(const std::string& router) {
 void VrrpService::take_over(const std::string& router) {
     impl_->steer(router, Command::Kind::take_over);
 }
+void VrrpService::set_grants(const std::optional<model::Grants>& grants) {
+    if (!impl_->running()) return;
+    auto command = std::make_unique<Command>();
+    command->kind = Command::Kind::grants;
+    if (grants) command->grants = std::make_shared<const model::Grants>(*grants);
+    impl_->send(std::move(command));
+}
+
+model::Demand VrrpService::demand() const {
+    if (!impl_->running()) return {};
+    auto command = std::make_unique<Command>();
+    command->kind = Command::Kind::demand;
+    auto answer = command->demand.emplace().get_future();
+    impl_->send(std::move(command));
+    return answer.get();
+}
+
 void VrrpService::hold(const std::string& router) {
     impl_->steer(router, Command::Kind::hold);
 }

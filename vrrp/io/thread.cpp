@@ -355,6 +355,8 @@ void VrrpThread::on_results() {
     AddressResult result;
     bool other_verdict = false;
     while (addresses_.next(result)) {
+        if (std::exchange(withdrawals_, result.withdrawals) != result.withdrawals) wake_owner();
+        if (result.kind == AddressJob::Kind::renew) continue;
         const auto found = instances_.find({result.router, result.family});
         if (found == instances_.end()) continue;
         auto& instance = *found->second;
@@ -409,6 +411,10 @@ void VrrpThread::carry_out(Command& command) {
             return set_garp_rate(command.rate, command.burst);
         case Command::Kind::members:
             return set_members(command);
+        case Command::Kind::grants:
+            return set_grants(std::move(command.grants));
+        case Command::Kind::demand:
+            return command.demand->set_value(demand());
         case Command::Kind::snapshot:
             return command.answer.set_value(snapshot());
         case Command::Kind::detach:
@@ -443,6 +449,28 @@ void VrrpThread::set_vetoes(const Command& command) {
             found->second->steer(now_, veto);
             after(*found->second);
         }
+}
+
+// The address thread works in order, so it confirms the grants after every removal that they cause.
+void VrrpThread::set_grants(std::shared_ptr<const model::Grants> grants) {
+    grants_ = std::move(grants);
+    post({.kind = AddressJob::Kind::set_grants, .grants = grants_});
+    for (auto& [key, instance] : instances_) {
+        instance->addresses().renew();
+        instance->obey(now_, grants_.get());
+    }
+    for (auto& [key, instance] : instances_)  // a sync group moves only after all members have their grants
+        after(*instance);
+    post({.kind = AddressJob::Kind::confirm_grants});
+}
+
+model::Demand VrrpThread::demand() const {
+    std::vector<Claimant> claimants;
+    for (const auto& [key, instance] : instances_)
+        claimants.push_back(instance->claimant());
+    auto out = demand_of(claimants);
+    out.withdrawals = withdrawals_;
+    return out;
 }
 
 void VrrpThread::apply(Command& command) {
@@ -506,6 +534,7 @@ void VrrpThread::apply_one(std::uint32_t id, Family family, const Router& router
     const bool ran_before = instance && instance->running();
     if (instance && instance->reconfigure(now, router)) {
         instance->ran_before = ran_before;
+        instance->obey(now, grants_.get());
         resolve(*instance);
         instance->update(now, links_.find(router.interface));  // it may name other interfaces now
         return after(*instance);
@@ -519,6 +548,7 @@ void VrrpThread::apply_one(std::uint32_t id, Family family, const Router& router
     const auto first = add_penalty(*instance, verdict(*instance), instance->addresses().unavailable());
     if (options_.is_interim && instance->former) overrides.held = instance->former->held;
     instance->prepare(now, first, overrides);
+    instance->obey(now, grants_.get());
     instance->update(now, links_.find(router.interface));
     after(*instance);
 }

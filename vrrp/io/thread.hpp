@@ -30,6 +30,8 @@ struct Command {
         garp,
         garp_rate,
         members,
+        grants,
+        demand,
         snapshot,
         detach,
         stop
@@ -45,6 +47,8 @@ struct Command {
     std::uint32_t rate = 0, burst = 0;                                   // garp_rate
     std::vector<std::pair<std::uint32_t, model::AdvertMember>> members;  // members
     std::vector<std::pair<std::uint32_t, Veto>> vetoes;                  // vetoes
+    std::shared_ptr<const model::Grants> grants;                         // grants
+    std::optional<std::promise<model::Demand>> demand;                   // demand
     std::promise<Snapshot> answer;                                       // snapshot
     std::unique_ptr<Command> next;
 };
@@ -89,6 +93,8 @@ private:
     void carry_out(Command& command);
     void set_members(const Command& command);
     void set_vetoes(const Command& command);
+    void set_grants(std::shared_ptr<const model::Grants> grants);
+    [[nodiscard]] model::Demand demand() const;
     void apply(Command& command);
     void drop_missing(const std::vector<std::pair<std::uint32_t, Router>>& routers);
     void apply_one(std::uint32_t id, Family family, const Router& router, bool starts_held);
@@ -151,8 +157,10 @@ private:
     std::vector<Instance*> announcing_;
     std::map<int, Pacer> pacers_;  // by interface
     std::map<std::string, std::vector<Instance*>> groups_;
-    std::vector<Member> members_;    // scratch
-    std::vector<SavedRole> former_;  // until the first apply()
+    std::vector<Member> members_;                  // scratch
+    std::vector<SavedRole> former_;                // until the first apply()
+    std::shared_ptr<const model::Grants> grants_;  // null: none are needed
+    std::uint64_t withdrawals_ = 0;                // as in model::Demand
     std::vector<Watched> trackers_;
     std::vector<WeightedHealth> weighted_;  // scratch
     bool roles_changed_ = false;            // since the router trackers were last updated

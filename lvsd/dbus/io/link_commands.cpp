@@ -50,6 +50,7 @@ struct Permission {
     Request operator()(const OverrideRouter& c) const {
         return {kMayFailover, std::string(to_string(c.action)), c.router};
     }
+    Request operator()(const Takeover&) const { return {kMayFailover, "takeover", ""}; }
     Request operator()(const Leave&) const { return {kMayFailover, "leave", ""}; }
     Request operator()(const Join&) const { return {kMayFailover, "join", ""}; }
     Request operator()(const ClusterInit& c) const { return {kMayChangeCluster, "init", c.address}; }
@@ -182,6 +183,12 @@ Command read_override_router(Arguments& in, const View&) {
     return out;
 }
 
+Command read_takeover(Arguments& in, const View&) {
+    Takeover out;
+    in.read_options({{"force", &out.force}});
+    return out;
+}
+
 Command read_leave(Arguments& in, const View&) {
     Leave out;
     in.read_options({{"force", &out.force}});
@@ -250,6 +257,7 @@ std::vector<sd_bus_vtable> manager_commands() {
             command_row<with_text<ClusterRemove>>("ClusterRemove", "s", "member\0json\0"),
             command_row<without_arguments<ClusterRekey>>("ClusterRekey", "", "json\0"),
             command_row<read_override_router>("OverrideRouter", "ss", "router\0action\0json\0"),
+            command_row<read_takeover>("Takeover", "a{sv}", "options\0json\0"),
             command_row<read_leave>("Leave", "a{sv}", "options\0json\0"),
             command_row<without_arguments<Join>>("Join", "", "json\0")};
 }

@@ -99,7 +99,7 @@ bool Mastership::is_on() const {
 
 std::uint64_t Mastership::sources() const {
     return routers_.generation + reach_.generation + partners_.generation + is_behind_.generation +
-           drain_time_.generation + desired_.routers.generation;
+           drain_time_.generation + desired_.can_get_grants.generation + desired_.routers.generation;
 }
 
 Deadline Mastership::deadline() const {
@@ -229,6 +229,7 @@ void Mastership::read_routers(Time now, Group& group) const {
         if (machine.adverts == Adverts::awaited) group.adverts = Adverts::awaited;
         if (machine.adverts == Adverts::overdue) group.overdue |= election_bit(i);
     }
+    own.is_ready &= desired_.can_get_grants.value;
     if (own.is_master) group.overdue = 0;
     if (group.overdue != 0) group.adverts = Adverts::overdue;
     if (before != std::pair(own.is_master, group.adverts)) group.since = now;

@@ -24,11 +24,12 @@ constexpr bool kIsReload = requires(Reloader& reloader, const C& command) {
 }  // namespace
 
 Commands::Commands(RunningConfig& config, ClusterAgent& cluster, HandoffWriter& handoff, Reloader& reloader,
-                   VirtualRouters& routers, AnnouncedRoutes& routes, Output& out)
+                   VirtualRouters& routers, AnnouncedRoutes& routes, WitnessAgent& witness, Output& out)
     : engine_(config.engine()),
       reloader_(reloader),
       routers_(routers),
       routes_(routes),
+      witness_(witness),
       out_(out),
       cluster_requests_(cluster, config.files()),
       servers_(config, cluster, cluster_requests_, handoff, out) {}
@@ -53,6 +54,8 @@ void Commands::run([[maybe_unused]] Time now, const Call& call, const C& command
         routers_.run(now, call, command);
     else if constexpr (kRuns<AnnouncedRoutes, C>)
         routes_.run(now, call, command);
+    else if constexpr (kRuns<WitnessAgent, C>)
+        witness_.run(now, call, command);
     else if constexpr (std::same_as<C, dbus::ClusterInit>)
         cluster_requests_.run(now, call.id, command, engine_.config(), call.addresses, out_.effects());
     else if constexpr (!kIsReload<C>)

@@ -8,6 +8,7 @@
 
 #include "lvsd/director/addresses/announced_routes.hpp"
 #include "lvsd/director/addresses/virtual_routers.hpp"
+#include "lvsd/director/addresses/witness_agent.hpp"
 #include "lvsd/director/commands/server_commands.hpp"
 #include "lvsd/director/reload/reloader.hpp"
 
@@ -16,7 +17,7 @@ namespace lvs::director {
 class Commands final : public Part {
 public:
     Commands(RunningConfig& config, ClusterAgent& cluster, HandoffWriter& handoff, Reloader& reloader,
-             VirtualRouters& routers, AnnouncedRoutes& routes, Output& out);
+             VirtualRouters& routers, AnnouncedRoutes& routes, WitnessAgent& witness, Output& out);
 
     void on_request(Request request);
     void on_message(Time now, const cluster::Envelope& envelope) { servers_.on_message(now, envelope); }
@@ -37,6 +38,7 @@ private:
     Reloader& reloader_;
     VirtualRouters& routers_;
     AnnouncedRoutes& routes_;
+    WitnessAgent& witness_;
     Output& out_;
     ClusterRequests cluster_requests_;
     ServerCommands servers_;

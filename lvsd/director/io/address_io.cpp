@@ -34,6 +34,21 @@ Result<void> AddressIo::start(const model::Config& config) {
 void AddressIo::configure_addresses(const model::Config& config) {
     unassigned_.configure(config);
     conflicts_.configure(config);
+    has_witness_ = config.cluster.witness.has_value();
+    if (!has_witness_) store_.set_grants(std::nullopt);
+    read_demand();
+}
+
+void AddressIo::set_grants(const std::optional<model::Grants>& grants) {
+    routers_.set_grants(grants);
+    store_.set_grants(grants);
+    if (store_.is_pending()) read_demand();  // the warden reports no change
+}
+
+void AddressIo::read_demand() {
+    if (!has_witness_) return;
+    if (store_.is_pending()) return callbacks_.handle(store_.demand());
+    callbacks_.handle(routers_run() ? routers_.service()->demand() : model::Demand());
 }
 
 void AddressIo::reconcile_routers(const DesiredRouters& desired, const TrackerResults& results) {
@@ -42,6 +57,7 @@ void AddressIo::reconcile_routers(const DesiredRouters& desired, const TrackerRe
     if (applied_) applied_ = routers_.reconcile(desired, results);
     if (!applied_) callbacks_.emit(router_problem(applied_.error()));
     reads_situations_ = false;
+    read_demand();
 }
 
 void AddressIo::set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes) {
@@ -55,6 +71,7 @@ void AddressIo::set_advert_members(const std::vector<model::AdvertMember>& membe
 
 void AddressIo::on_routers_changed() {
     read_situations();
+    read_demand();
     callbacks_.on_change();
 }
 

@@ -41,6 +41,7 @@ public:
     void set_advert_members(const std::vector<model::AdvertMember>& members) override;
     void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes) override;
     void reconcile_probes(const Probes& probes) override { prober_.reconcile(probes); }
+    void set_grants(const std::optional<model::Grants>& grants) override;
     void read_roles() override;
     void reconcile_exports(const announce::Exports& exports, Duration repair_interval) override {
         exports_.reconcile(exports, repair_interval);
@@ -64,6 +65,7 @@ private:
     void on_events_lost(std::uint64_t count);
     void on_routers_changed();
     void read_situations();
+    void read_demand();
 
     warden::HandoffStore& store_;
     LoopCallbacks callbacks_;
@@ -72,6 +74,7 @@ private:
     ConflictDetector conflicts_;
     ExportDriver exports_;
     NeighborProber prober_;
+    bool has_witness_ = false;
     bool reads_situations_ = false;  // since the first vetoes for these routers
     preflight::UnassignedAddresses unassigned_;
 };

@@ -17,7 +17,7 @@ LinkIo::LinkIo(asio::io_context& loop, const Options& options, const LoopCallbac
                    {.on_event = callbacks.handle,
                     .on_change = callbacks.on_change,
                     .read_addresses = preflight::read_addresses}),
-      witness_(loop, options.witness_path, {}),
+      witness_(loop, options.witness_path, callbacks.handle),
       timer_(loop) {}
 
 void LinkIo::configure_links(const Desired& desired) {

@@ -31,6 +31,8 @@ public:
         return channel_.advert_members();
     }
     void carry_out(cluster::LinkCommand& command) override { replication_.carry_out(std::move(command)); }
+    void carry_out(const peers::Ballot& ballot) override { channel_.send_ballot(ballot); }
+    void carry_out(witness::Request& request) override { witness_.send(std::move(request)); }
     void stop_links(bool is_final) override;
 
     void report_soon();                           // the OwnState may have changed; a burst of calls reads it once

@@ -71,6 +71,9 @@ public:
     virtual void set_advert_members(const std::vector<model::AdvertMember>& members) = 0;
     virtual void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes) = 0;
     virtual void reconcile_probes(const Probes& probes) = 0;
+    // For our routers or those of the former warden. With a witness, configure_addresses() and every change of the routers
+    // send a model::Demand.
+    virtual void set_grants(const std::optional<model::Grants>& grants) = 0;
     virtual void read_roles() = 0;  // sends a RoleRead for each router
     virtual void reconcile_exports(const announce::Exports& exports, Duration repair_interval) = 0;
     virtual void carry_out(const Steer& steer) = 0;
@@ -79,7 +82,7 @@ public:
     virtual void stop_routers() = 0;
 };
 
-// The cluster link and the replication link.
+// The cluster link, the replication link and the witness.
 class LinkDrivers {
 public:
     virtual ~LinkDrivers() = default;
@@ -89,6 +92,8 @@ public:
     virtual void set_stances(const std::vector<peers::Stance>& stances) = 0;
     [[nodiscard]] virtual const std::vector<model::AdvertMember>& advert_members() const = 0;
     virtual void carry_out(cluster::LinkCommand& command) = 0;
+    virtual void carry_out(const peers::Ballot& ballot) = 0;
+    virtual void carry_out(witness::Request& request) = 0;
     virtual void stop_links(bool is_final) = 0;  // final: no lvsd follows, so the connections end
 };
 

@@ -60,6 +60,7 @@ Loop::Generations Loop::generations_of(const Desired& desired) {
     out.masters = desired.masters.generation;
     out.cluster = desired.cluster.generation;
     out.choices = desired.choices.generation;
+    out.grants = desired.grants.generation;
     out.stances = desired.stances.generation;
     if (desired.phase < Phase::serving) return out;
     out.routers = desired.routers.generation;
@@ -95,6 +96,7 @@ void Loop::reconcile() {
 
 void Loop::reconcile_running(const Generations& next) {
     const auto& global = desired_.config->global;
+    if (next.grants != applied_.grants) drivers_.addresses.set_grants(desired_.grants.value);
     if (next.files_written != applied_.files_written) drivers_.files.watch_config(*desired_.files);
     if (next.cluster != applied_.cluster) drivers_.links.reconcile_links(desired_.cluster.value);
     if (next.config != applied_.config) configure();
@@ -192,6 +194,8 @@ void Loop::carry_out(Effect& effect) {
         [this](ReadConfig& read) { drivers_.files.carry_out(read, *desired_.files); },
         [this](WriteFiles& write) { drivers_.files.carry_out(write); },
         [this](cluster::LinkCommand& command) { drivers_.links.carry_out(command); },
+        [this](peers::Ballot& ballot) { drivers_.links.carry_out(ballot); },
+        [this](witness::Request& request) { drivers_.links.carry_out(request); },
         [this](LookUp& lookup) { drivers_.checks.carry_out(lookup); },
         [this](RunChecks& run) { drivers_.checks.carry_out(run); },
         [this](ReadHost& read) { read_host(read); },

@@ -215,6 +215,8 @@ OwnState own_state_of(const Desired& desired, const vrrp::Snapshot& vrrp, bool h
         out.fault = ipvs_error.empty() ? "IPVS is not available" : "IPVS: " + ipvs_error;
     else if (self_check != desired.trackers.value.end() && !self_check->second.good)
         out.fault = self_check->second.why;
+    else if (!desired.can_get_grants.value)
+        out.fault = "it reaches neither the witness nor all directors";
     else
         out.fault = interface_fault(vrrp);
     if (!config.announcing.table) return out;

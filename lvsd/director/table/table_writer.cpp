@@ -2,6 +2,7 @@
 #include "lvsd/director/table/table_writer.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "lvsd/model/late_binding.hpp"
@@ -66,9 +67,9 @@ TableWriter::TableWriter(RunningConfig& config, const HostMonitor& host, const L
 
 // ---- patches ----------------------------------------------------------------------------------------------
 
-void TableWriter::update(Time now, const Observed& observed) {
+void TableWriter::update(Time now, const Observed& observed, const std::set<IpAddress>& expiring) {
     const bool has_other_states = patched_.catch_up(engine_.generation());
-    const auto keys = take_changed_keys(now);
+    const auto keys = take_changed_keys(now, expiring);
     update_ownership(now, keys);
     auto patch = patch_of(keys);
     if (observed.sent != nullptr)
@@ -76,8 +77,15 @@ void TableWriter::update(Time now, const Observed& observed) {
     if (has_table() && (has_other_states || !patch.empty())) out_.set_patch(std::move(patch));
 }
 
-std::set<ipvs::ServiceKey> TableWriter::take_changed_keys(Time now) {
+std::set<ipvs::ServiceKey> TableWriter::take_changed_keys(Time now, const std::set<IpAddress>& expiring) {
     auto keys = engine_.take_dirty();
+    auto fenced = expiring.empty() ? std::set<ipvs::ServiceKey>() : config_.choices().keys();
+    std::erase_if(fenced, [&expiring](const ipvs::ServiceKey& key) {  // a firewall mark can stand for any address
+        const auto* service = std::get_if<ipvs::AddressKey>(&key);
+        return service != nullptr && !expiring.contains(service->address.address);
+    });
+    std::ranges::set_symmetric_difference(fenced, fenced_, std::inserter(keys, keys.end()));
+    fenced_ = std::move(fenced);
     keys.merge(closing_.released());
     keys.merge(handoff_.take_released(now));
     return keys;
@@ -100,6 +108,8 @@ engine::Patch TableWriter::patch_of(const std::set<ipvs::ServiceKey>& keys) cons
         if (!handoff_.held_back().contains(key))
             patch.emplace_hint(patch.end(), key, entry == table.end() ? std::nullopt : std::optional(entry->second));
     }
+    for (const auto& key : fenced_)
+        if (const auto entry = patch.find(key); entry != patch.end() && entry->second) entry->second->dests.clear();
     return patch;
 }
 

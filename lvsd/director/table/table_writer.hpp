@@ -18,7 +18,8 @@ public:
                 Output& out);
 
     void on_listed() { closing_.on_listed(); }
-    void update(Time now, const Observed& observed);
+    // The services with `select = "one"` on an address in `expiring` lose their server, which closes their sessions.
+    void update(Time now, const Observed& observed, const std::set<IpAddress>& expiring);
     void close_sessions(Time now, const Observed& observed);  // after update()
     void derive();
     void record(const Observed& observed);  // its share of the handoff
@@ -32,7 +33,7 @@ public:
 private:
     // Leftovers of a former configuration count, because they would take clients.
     [[nodiscard]] bool has_table() const { return desired_.kernel.value.is_used || !handoff_->owned.empty(); }
-    [[nodiscard]] std::set<ipvs::ServiceKey> take_changed_keys(Time now);
+    [[nodiscard]] std::set<ipvs::ServiceKey> take_changed_keys(Time now, const std::set<IpAddress>& expiring);
     void update_ownership(Time now, const std::set<ipvs::ServiceKey>& keys);
     [[nodiscard]] engine::Patch patch_of(const std::set<ipvs::ServiceKey>& keys) const;
     void derive_settings();
@@ -46,7 +47,8 @@ private:
     Desired& desired_ = out_.desired();
 
     Closing closing_;
-    LastSeen patched_, derived_;  // the engine's generation
+    std::set<ipvs::ServiceKey> fenced_;  // as update() says
+    LastSeen patched_, derived_;         // the engine's generation
     LastSeen reload_, resolution_;
     std::vector<ipvs::ClientFilter> client_filters_;            // as of `resolution_`
     std::tuple<std::uint64_t, bool, bool> settings_sources_{};  // as of the last derive_settings()

@@ -39,10 +39,12 @@ struct Driver::Port {
     asio::posix::stream_descriptor watched;
 };
 
-Driver::Driver(asio::io_context& loop, Notify notify, std::function<void()> on_partners)
+Driver::Driver(asio::io_context& loop, Notify notify, std::function<void()> on_partners,
+               std::function<void(const Ballot&)> on_ballot)
     : loop_(loop),
       notify_(std::move(notify)),
       on_partners_(std::move(on_partners)),
+      on_ballot_(std::move(on_ballot)),
       channel_(new_session()),
       timer_(loop) {}
 Driver::~Driver() = default;
@@ -75,6 +77,13 @@ void Driver::set_stances(std::vector<Stance> stances) {
     Effects effects;
     channel_.set_stances(std::move(stances), effects);
     if (is_running_) carry_out(effects);
+}
+
+void Driver::send_ballot(const Ballot& ballot) {
+    if (!is_running_) return;
+    Effects effects;
+    channel_.send_ballot(ballot, effects);
+    carry_out(effects);
 }
 
 void Driver::set_routers(std::vector<OwnRouter> routers) {
@@ -144,6 +153,8 @@ void Driver::carry_out(const Effects& effects) {
     }
     for (const auto& notice : effects.notices)
         notify_(notice);
+    for (const auto& ballot : effects.ballots)
+        if (on_ballot_) on_ballot_(ballot);
 }
 
 void Driver::arm() {

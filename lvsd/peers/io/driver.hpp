@@ -20,13 +20,15 @@ class Driver {
 public:
     using Notify = std::function<void(const Notice&)>;
     // `on_partners`: Channel::partners() may have changed.
-    Driver(asio::io_context& loop, Notify notify, std::function<void()> on_partners = {});
+    Driver(asio::io_context& loop, Notify notify, std::function<void()> on_partners = {},
+           std::function<void(const Ballot&)> on_ballot = {});
     ~Driver();
 
     // Starts the channel, or applies new settings to a running one. The known members are kept.
     void configure(Settings settings, std::uint16_t port);
     void set_digest(std::shared_ptr<const ConfigDigest> digest) { channel_.set_digest(std::move(digest)); }
     void set_report(Report report, std::vector<IpAddress> advert_senders);
+    void send_ballot(const Ballot& ballot);
     void set_routers(std::vector<OwnRouter> routers);
     void set_choices(std::vector<Choice> choices);  // also while the channel is stopped
     void set_stances(std::vector<Stance> stances);  // likewise
@@ -49,6 +51,7 @@ private:
     asio::io_context& loop_;
     Notify notify_;
     std::function<void()> on_partners_;
+    std::function<void(const Ballot&)> on_ballot_;
     Channel channel_;
     Settings settings_;
     std::uint16_t number_ = 0;

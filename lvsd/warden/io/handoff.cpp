@@ -105,10 +105,21 @@ Result<void> HandoffStore::open(const std::string& private_socket) {
 }
 
 std::optional<std::string> HandoffStore::take_state() {
-    const auto text = std::exchange(text_, {});
-    const auto end = text.find(kStateFollows);
+    const auto end = text_.find(kStateFollows);
     if (end == std::string::npos) return std::nullopt;
-    return text.substr(end + kStateFollows.size());
+    return std::exchange(text_, text_.substr(0, end)).substr(end + kStateFollows.size());
+}
+
+// This lvsd may have other routers than the warden.
+model::Demand HandoffStore::demand() {
+    if (!routers_) routers_ = config::parse(text_, "the routers of the warden", {}).config.value_or(model::Config{});
+    return vrrp::saved_demand(*routers_, *roles_);
+}
+
+void HandoffStore::set_grants(const std::optional<model::Grants>& grants) const {
+    if (!former_ || (!grants && !vrrp::needs_grants(*roles_))) return;
+    const auto text = static_cast<char>(kGrants) + print_grants(grants);
+    (void)::send(former_.get(), text.data(), text.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 bool HandoffStore::was_master(const model::VirtualRouter& router, Family family) const {

@@ -41,6 +41,7 @@ inline constexpr std::string_view kStateFollows = "\n# the state of the director
 inline constexpr std::uint8_t kPiece = 'p', kLastPiece = 'e';
 inline constexpr std::uint8_t kWantHandoff = 'w', kYield = 'y', kEndLease = 's',
                               kStartFailed = 'f';  // from the new lvsd
+inline constexpr std::uint8_t kGrants = 'g';       // likewise; print_grants() follows
 void send_handoff(const Descriptors& handoff, const std::function<void(std::uint8_t kind, std::vector<Fd> fds)>& send);
 // Whether a running lvsd other than `parent` has taken this handoff, from any warden.
 [[nodiscard]] bool has_later_lvsd(const Descriptors& handoff, pid_t parent);
@@ -52,6 +53,9 @@ public:
     [[nodiscard]] bool is_pending() const { return static_cast<bool>(former_); }  // that warden still runs the routers
     [[nodiscard]] bool resumes() const { return is_pending() && !roles_->records().empty(); }
     [[nodiscard]] bool was_master(const model::VirtualRouter& router, Family family) const;
+    // For the routers of that warden. It confirms no withdrawal, and its backups ask for nothing.
+    [[nodiscard]] model::Demand demand();
+    void set_grants(const std::optional<model::Grants>& grants) const;
     // Both return when that warden's routers have ended. After end_lease() they have sent adverts with priority 0.
     void take_over();
     void end_lease() { send_to_warden(kEndLease); }
@@ -74,6 +78,7 @@ private:
     std::optional<checkers::Results> results_;
     std::vector<Fd> listeners_;
     std::string text_;
+    std::optional<model::Config> routers_;  // parsed from `text_` once they are needed
 };
 
 }  // namespace lvs::warden

@@ -56,9 +56,13 @@ Result<void> InterimVrrp::start_routers(Duration lease, pid_t parent) {
     if (config_.routers.empty()) return {};
     heartbeat_.detect(lease);
     vrrp_.emplace(vrrp::VrrpServiceOptions{.roles = &*roles_, .heartbeat = &heartbeat_, .is_interim = true});
+    // The warden cannot renew a grant. So it only continues those that lvsd had, until the next one sends more.
+    std::optional<model::Grants> grants;
+    if (vrrp::needs_grants(*roles_)) grants = model::Grants{vrrp::saved_demand(config_, *roles_).granted};
     // If a later lvsd has the handoff from another warden, that warden yields to it, and not to this one.
     for (int tries = 0; tries < kTriesToStart && !has_later_lvsd(handoff_, parent); ++tries) {
         const auto started = vrrp_->start();
+        if (started && grants) vrrp_->set_grants(grants);
         if (started || started.error().code != std::errc::address_in_use)
             return started ? vrrp_->apply(config_) : started;
         ::poll(nullptr, 0, 1);
@@ -75,6 +79,8 @@ bool InterimVrrp::is_master() const {
 std::string InterimVrrp::sentence() const {
     if (lease_->has_successor()) return "lvsd is starting again; its takeover from the warden is pending";
     const auto left = in_words(std::max(Duration{}, lease_->end() - monotonic_now()));
+    if (is_master() && vrrp::needs_grants(*roles_))
+        return "lvsd has ended; unless it starts again at once, its lease ends and the other director takes over";
     if (!is_master()) return fmt::format("lvsd has ended; its warden waits {} for the next one", left);
     return fmt::format(
         "lvsd has ended, and a takeover is pending: its warden keeps this director master; unless lvsd starts again, "
@@ -118,9 +124,12 @@ void InterimVrrp::accept() {
 }
 
 bool InterimVrrp::listen_to(const Fd& caller) {
-    std::uint8_t message = 0;
-    const auto size = ::recv(caller.get(), &message, 1, MSG_DONTWAIT);
+    std::string text(kMaxGrantsText, '\0');
+    const auto size = ::recv(caller.get(), text.data(), text.size(), MSG_DONTWAIT);
     if (size < 0 && errno == EAGAIN) return true;
+    const auto message = static_cast<std::uint8_t>(text.front());
+    if (message == kGrants && vrrp_)
+        vrrp_->set_grants(parse_grants(text.substr(1, static_cast<std::size_t>(size) - 1)));
     if (size <= 0 && successor_ == caller.get()) lease_->on_successor_lost();
     if (message == kWantHandoff) {
         successor_ = caller.get();

@@ -96,6 +96,7 @@ void World::play(const std::vector<Action>& actions) {
     if (is_replicated && hosts.front().key.empty()) make_cluster();
     for (const auto& action : actions) {
         act(action);
+        disturb_etcd();
         wait(action.pause);
         for (auto& host : hosts)
             check_status(host);

@@ -228,6 +228,7 @@ void Daemon::reconcile_routers(const DesiredRouters& routers, const TrackerResul
     routers_run_ = true;
     take_results(results);
     world_.reconcile_routers(host_, routers);
+    read_demand();
 }
 
 void Daemon::set_tracker_results(const DesiredRouters&, const TrackerResults& results) {

@@ -81,6 +81,8 @@ void Daemon::receive(const Host& from, std::size_t network, const peers::Datagra
     peers::Effects effects;
     channel_->receive(world_.now, {address_on(from, network), network == 0 ? "eth0" : "eth1", 255}, datagram.bytes,
                       effects);
+    for (const auto& ballot : effects.ballots)
+        handle(ballot);
     if (effects.has_stances || !effects.notices.empty()) handle(channel_->partners());
     if (!effects.send.empty() || !effects.notices.empty()) update_link(std::move(effects));
 }

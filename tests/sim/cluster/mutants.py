@@ -3,6 +3,7 @@
 """Plants the faults of mutants.txt into the cluster simulator, which must find each within 5,000 histories.
 
 mutants.py BUILD_DIR [--only PATTERN]   BUILD_DIR is a release build that has cluster_sim
+mutants.py ... --simulator witness      the same for witness_sim and ../witness/mutants.txt
 mutants.py --check                      builds nothing, and makes sure that every entry fits its source file
 
 One program has all mutants, and the variable MUTANT turns one on. So each library is compiled only once.
@@ -36,9 +37,9 @@ def plant(mutant, text: str) -> str:
     return mutant.apply(text)
 
 
-def build_program(build: Path, mutants) -> Path:
+def build_program(build: Path, target: str, mutants) -> Path:
     """Compiles the units that have a changed file, and links them in front of the libraries."""
-    out = build / "cluster-mutants"
+    out = build / f"{target}-mutants"
     sources: dict[str, str] = {}
     for mutant in mutants:
         sources[mutant.source] = plant(mutant, sources.get(mutant.source) or (ROOT / mutant.source).read_text())
@@ -49,7 +50,7 @@ def build_program(build: Path, mutants) -> Path:
     for entry in json.loads((build / "compile_commands.json").read_text()):
         unit = Path(entry["file"]).read_text() if "/Unity/" in entry["file"] else f'#include "{entry["file"]}"\n'
         changed = re.sub(rf'"{re.escape(str(ROOT))}/(.*?)"', lambda found: f'"{found[1]}"' if found[1] in sources else found[0], unit)
-        if changed == unit and "/cluster_sim.dir/" not in entry["command"]:  # the simulator includes changed headers
+        if changed == unit and f"/{target}.dir/" not in entry["command"]:  # the simulator includes changed headers
             continue
         source = out / f"unit{len(objects)}.cpp"
         source.write_text(changed)
@@ -58,13 +59,13 @@ def build_program(build: Path, mutants) -> Path:
         print(f"compiling {entry['file']}", flush=True)
         subprocess.run([compiler, f"-I{out}", *options[:options.index("-o")], "-O1", "-w", "-o", objects[-1], "-c", source],
                        cwd=build, check=True)
-    commands = subprocess.run(["ninja", "-C", build, "-t", "commands", "cluster_sim"], check=True, text=True, capture_output=True)
+    commands = subprocess.run(["ninja", "-C", build, "-t", "commands", target], check=True, text=True, capture_output=True)
     link = shlex.split(commands.stdout.splitlines()[-1].split("&&")[1])
     link = [word for word in link if not word.endswith(".o")]
     place = link.index("-o")
-    link[place:place + 2] = [*objects, "-o", out / "cluster_sim"]
+    link[place:place + 2] = [*objects, "-o", out / target]
     subprocess.run(link, cwd=build, check=True)
-    return out / "cluster_sim"
+    return out / target
 
 
 def hunt(program: Path, name: str, count: int = HISTORIES) -> tuple[bool, str]:
@@ -84,12 +85,14 @@ def main() -> int:
     what.add_argument("build", type=Path, nargs="?")
     what.add_argument("--check", action="store_true")
     parser.add_argument("--only", default="")
+    parser.add_argument("--simulator", choices=["cluster", "witness"], default="cluster")
     options = parser.parse_args()
-    mutants = [each for each in read_table(Path(__file__).with_suffix(".txt")) if re.search(options.only, each.name)]
+    table = ROOT / "tests/sim" / options.simulator / "mutants.txt"
+    mutants = [each for each in read_table(table) if re.search(options.only, each.name)]
     problems = misfits(mutants)
     if options.check or problems or not mutants:
         return finish(problems, len({mutant.source for mutant in mutants}))
-    program = build_program(options.build.resolve(), mutants)
+    program = build_program(options.build.resolve(), f"{options.simulator}_sim", mutants)
     if (control := hunt(program, "none", 500))[0]:
         sys.exit(f"the simulator fails without a mutant: {control[1]}")
     names, survivors = dict.fromkeys(mutant.name for mutant in mutants), 0

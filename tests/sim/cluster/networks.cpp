@@ -79,7 +79,9 @@ void Daemon::read_situations() {
 
 void World::note_situation(Host& host, Router& router) {
     const auto situation = router.machine.situation();
-    if (std::exchange(router.situation, situation) != situation && host.daemon) host.daemon->read_situations();
+    if (std::exchange(router.situation, situation) == situation || !host.daemon) return;
+    host.daemon->read_situations();
+    host.daemon->read_demand();
 }
 
 void Daemon::reconcile_probes(const director::Probes& probes) {
@@ -107,6 +109,7 @@ void World::resume_backups(Host& host) {
         router.machine = vrrp::Machine(former.config());
         router.machine.inherit(former.overrides());
         router.machine.handle(time, vrrp::SetPriority{former.priority()}, effects);
+        router.machine.handle(time, vrrp::Grant{former.grant_end()}, effects);
         router.machine.resume(time, former.source(), former.role(), effects);
         perform(host, election, effects);
     }
@@ -120,13 +123,13 @@ Host& World::only_master() {
     return *std::ranges::find_if(hosts, holds_address);
 }
 
-// Lets time pass. A move may take two messages.
+// Lets time pass. A move may take two messages, and with a witness a few more.
 int World::count_moves(Duration time) {
     int moves = 0;
     const auto* master = &only_master();
     for (const auto end = now + time; now < end;) {
         wait(20ms);
-        if (std::ranges::count_if(hosts, holds_address) != 1) wait(3ms);
+        if (std::ranges::count_if(hosts, holds_address) != 1) wait(config_.cluster.witness ? 20ms : 3ms);
         if (&only_master() != master) ++moves;
         master = &only_master();
     }
@@ -144,7 +147,7 @@ void World::restart_during_fault() {
     auto& host = pick(delays_, hosts);
     const bool reloads = delays_.chance(25);
     say(&host, reloads ? "reload" : "restart");
-    host.downtime = delay(8s);
+    host.downtime = delay(config_.cluster.witness ? 1s : 8s);  // the warden cannot renew a grant
     host.daemon->handle(reloads ? director::Signal::reload : director::Signal::restart);
     if (count_moves(20s) != 0) fail(host, "a restart or a reload during a fault moves the address");
 }
@@ -196,7 +199,7 @@ void World::try_dead_master() {
     master.downtime = 10s;
     lose_power(master);
     const auto limit = vrrp::master_down_interval(vrrp::Version::v3, Priority::of(100), role.interval);
-    wait(Time(role.last_sent.time_since_epoch()) + limit + 5ms - now);
+    wait(Time(role.last_sent.time_since_epoch()) + limit + (config_.cluster.witness ? 20ms : 5ms) - now);
     if (std::ranges::none_of(hosts, holds_address)) fail(master, "the cluster link delays a failover");
 }
 

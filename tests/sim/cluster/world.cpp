@@ -32,6 +32,7 @@ director::FullNatFacts full_nat_facts(const Host& host, const model::Config& con
 World::World(std::uint64_t seed, bool transcribes) : with_transcript(transcribes), delays_(seed) {
     auto first = first_config(delays_);
     first.cluster.channel = has_link(seed);
+    if (has_witness(seed)) first.cluster.witness = model::Witness{{"https://10.9.0.9:2379"}};
     if (delays_.chance(has_link(seed) ? 60 : 15)) first.services.back().select = model::Select::one;
     valid_ = add_files(parsed(first));
     former_ = config_ = *files_.at(valid_->hash).config;
@@ -79,6 +80,7 @@ void World::start(Host& host) {
     if (!host.warden) {  // only a warden passes the memory on
         host.sessions.clear();
         host.memory.reset();
+        host.grants.reset();
     }
     host.daemon = std::make_unique<Daemon>(*this, host);
 }
@@ -137,6 +139,7 @@ void World::reconcile_routers(Host& host, const director::DesiredRouters& desire
         entry->second.name = of->name;
         if (vrrp::needs_new_machine(entry->second.config, *of)) replace_machine(host, election, config);
         entry->second.config = *of;
+        obey_grants(host, election);
         vrrp::Effects effects;
         entry->second.machine.configure(boot_time(now), config, effects);
         perform(host, election, effects);
@@ -203,6 +206,7 @@ void World::perform(Host& host, const model::Election& election, const vrrp::Eff
             host.daemon->handle(vrrp::Event{
                 .time = now, .router = router.name, .from = change->from, .to = change->to, .reason = change->reason});
     }
+    check_one_holder();
     note_situation(host, router);
     const auto deadline = router.machine.deadline();
     if (!deadline || (router.timer && *router.timer <= Time(deadline->time_since_epoch()))) return;

@@ -30,6 +30,7 @@
 #include "lvsd/proxy/io/mapping.hpp"
 #include "tests/sim/cluster/proxy.hpp"
 #include "tests/sim/random.hpp"
+#include "tests/sim/witness/etcd.hpp"
 #include "vrrp/vrrp.hpp"
 
 namespace lvs::sim {
@@ -80,6 +81,9 @@ struct Action {
 };
 [[nodiscard]] dbus::Command local_apply(bool force);
 [[nodiscard]] std::vector<Action> history_of(std::uint64_t seed);
+[[nodiscard]] inline bool has_witness(std::uint64_t seed) {  // a third of those with a key
+    return seed % 24 == 5;
+}
 [[nodiscard]] inline bool has_link(std::uint64_t seed) {
     return seed % 4 == 1;
 }
@@ -164,6 +168,8 @@ struct Host {
     // They run in lvsd or in the warden.
     std::map<model::Election, Router> routers;
     std::map<std::string, bool> trackers;
+    std::optional<model::Grants> grants;
+    Time without_etcd_until{};
     struct Warden {
         std::string handoff;
         warden::Lease lease;
@@ -212,6 +218,7 @@ public:
     void turn();                   // one round of the main loop
     void receive(const Host& from, std::size_t network, const peers::Datagram& datagram);
     void read_situations();
+    void read_demand();
     [[nodiscard]] std::vector<peers::Member> members() const;  // the other directors on the cluster link
     [[nodiscard]] bool has_warden() const { return warden_ && warden_->lease >= 5s && ipvs_error_.empty(); }
     void leave_warden();  // this process ends without a stop
@@ -280,7 +287,6 @@ private:
     void carry_out(const director::ResetSessions&) override {}
     void forget_former_results() override {}
     void stop_checks() override {}
-    void configure_addresses(const model::Config&) override {}
     void set_masters(const std::set<std::string>&) override {}
     void set_advert_members(const std::vector<model::AdvertMember>&) override {}
     void carry_out(const director::SendGarp&) override {}
@@ -305,6 +311,12 @@ private:
     void reconcile_probes(const director::Probes& probes) override;
     void probe(std::uint64_t series);
     std::uint64_t probe_series_ = 0;  // odd while it probes
+
+    // witness.cpp
+    void configure_addresses(const model::Config&) override { read_demand(); }
+    void set_grants(const std::optional<model::Grants>& grants) override;
+    void carry_out(const peers::Ballot& ballot) override;
+    void carry_out(witness::Request& request) override;
 
     // link.cpp
     void set_stances(const std::vector<peers::Stance>& stances) override;
@@ -429,6 +441,12 @@ public:
     std::set<Cut> network_cuts;
     std::optional<std::size_t> preferred;   // this host has a higher priority
     std::set<std::size_t> without_servers;  // the checks of these hosts fail
+
+    // witness.cpp
+    void obey_grants(Host& host, const model::Election& election);
+    void disturb_etcd();
+    void check_one_holder() const;
+    Etcd etcd;
 
     // sessions.cpp
     void open_sessions(Host& host);

@@ -22,7 +22,8 @@ PeerChannel::PeerChannel(asio::io_context& loop, std::string place, std::string 
       hostname_(std::move(hostname)),
       callbacks_(std::move(callbacks)),
       driver_(
-          loop, [this](const peers::Notice& notice) { on_notice(notice); }, [this] { report_partners(); }) {}
+          loop, [this](const peers::Notice& notice) { on_notice(notice); }, [this] { report_partners(); },
+          callbacks_.handle) {}
 
 void PeerChannel::configure(const model::Config& config, const Files& files, const ClusterSettings& cluster) {
     config_ = config.cluster;

@@ -45,6 +45,7 @@ public:
     void set_spot_check(const peers::SpotCheck& spot_check);  // sends it to the others
     void set_choices(std::vector<peers::Choice> choices) { driver_.set_choices(std::move(choices)); }  // likewise
     void set_stances(std::vector<peers::Stance> stances) { driver_.set_stances(std::move(stances)); }  // likewise
+    void send_ballot(const peers::Ballot& ballot) { driver_.send_ballot(ballot); }
     [[nodiscard]] RemoteChoices choices() const;
     [[nodiscard]] const std::vector<model::AdvertMember>& advert_members() const {
         return driver_.channel().advert_members();

@@ -20,6 +20,7 @@ Result<void> Routers::start(vrrp::Roles& roles) {
         vrrp_.reset();
         return fail_in("start the virtual routers", started.error());
     }
+    if (grants_) vrrp_->set_grants(grants_);
     events_.emplace(loop_, ::dup(vrrp_->event_fd()));
     watch_events();
     return {};
@@ -86,6 +87,11 @@ bool Routers::set_members(const std::vector<model::AdvertMember>& members) {
     members_ = members;
     vrrp_->set_members(members);
     return true;
+}
+
+void Routers::set_grants(const std::optional<model::Grants>& grants) {
+    grants_ = grants;
+    if (vrrp_) vrrp_->set_grants(grants);
 }
 
 void Routers::detach() {

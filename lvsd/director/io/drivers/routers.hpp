@@ -38,6 +38,7 @@ public:
     // These do nothing before start(). `results`: those of the trackers that the director judges itself.
     [[nodiscard]] Result<void> reconcile(const DesiredRouters& desired, const Results& results);
     void set_results(const DesiredRouters& desired, const Results& results);
+    void set_grants(const std::optional<model::Grants>& grants);  // also before start()
     void steer(const Steer& steer);
     void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes);
     void send_garp(const std::string& router);
@@ -72,8 +73,9 @@ private:
     std::unique_ptr<runner::Runner> runner_;  // made for the first script of a tracker
     std::string script_user_;
     std::map<std::string, std::string> script_failures_;  // by tracker
-    std::vector<model::AdvertMember> members_;            // as the VRRP service has got them
-    std::map<std::string, bool> reported_;                // by tracker: good
+    std::optional<model::Grants> grants_;
+    std::vector<model::AdvertMember> members_;  // as the VRRP service has got them
+    std::map<std::string, bool> reported_;      // by tracker: good
 };
 
 }  // namespace lvs::director

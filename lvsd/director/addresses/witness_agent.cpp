@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/addresses/witness_agent.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/base/messages.hpp"
+
+namespace lvs::director {
+namespace {
+
+constexpr Duration kSessionClosing = std::chrono::milliseconds(200);
+constexpr Duration kLongestFailover = std::chrono::seconds(3);  // from the end of the election to the grant
+
+std::string first_of(const std::vector<IpAddress>& addresses) {
+    const auto first = to_string(addresses.front());
+    return addresses.size() == 1 ? first : fmt::format("{} and {} more", first, addresses.size() - 1);
+}
+
+}  // namespace
+
+// ---- inputs -----------------------------------------------------------------------------------------------
+
+void WitnessAgent::on_demand(Time now, model::Demand demand) {
+    if (!settings()) return;
+    ++inputs_;
+    if (arbiter_) return arbiter_->on_demand(now, std::move(demand));
+    arbiter_.emplace(now, replica_.id(), demand);
+    begun_ = now;
+}
+
+void WitnessAgent::on_partners(const peers::Partners& partners) {
+    partners_.clear();
+    for (const auto& partner : partners.list)
+        partners_[partner.id] = {partner.name, !partner.working.empty()};
+}
+
+void WitnessAgent::on_ballot(Time now, const peers::Ballot& ballot) {
+    if (!arbiter_) return;
+    ++inputs_;
+    arbiter_->on_ballot(now, ballot, effects_);
+}
+
+void WitnessAgent::on_answer(const witness::Answer& answer) {
+    if (!arbiter_) return;
+    ++inputs_;
+    arbiter_->on_answer(answer);
+}
+
+void WitnessAgent::run(Time now, const Call& call, const dbus::Takeover& command) {
+    if (!arbiter_)
+        return out_.refuse(call.id, ErrorName::refused, "there is no witness, so a backup takes over by itself");
+    const auto addresses = unserved(now, {});
+    if (addresses.empty())
+        return out_.refuse(call.id, ErrorName::refused,
+                           "this director waits for no address that nobody serves; lvsctl routers shows the masters, "
+                           "and lvsctl switchover moves them");
+    if (!command.force)
+        return out_.refuse(call.id, ErrorName::guarded,
+                           fmt::format("another director may still have {}; make sure that the others are switched "
+                                       "off, and then add --force",
+                                       first_of(addresses)));
+    handoff_.set(&Handoff::is_forced, true);
+    ++inputs_;
+    out_.add(Reply{call.id, {R"({"action":"takeover"})"}});
+}
+
+// ---- the step ---------------------------------------------------------------------------------------------
+
+Deadline WitnessAgent::deadline() const {
+    if (!arbiter_) return std::nullopt;
+    return updated_.is_behind(inputs_ + config_.reloads()) ? kAtOnce : earliest({arbiter_->deadline(), next_expiry_});
+}
+
+void WitnessAgent::update(Time now) {
+    if (config_.reloads() == 0 || (arbiter_ && !has_come(deadline(), now))) return;
+    updated_.catch_up(inputs_ + config_.reloads());
+    configure(now);
+    if (arbiter_) arbiter_->update(now, effects_);
+    auto [ballots, request] = std::exchange(effects_, {});
+    for (auto& ballot : ballots)
+        out_.add(std::move(ballot));
+    if (request && replica_.is_clone())  // it could take the lease from the original's partner
+        on_answer({request->serial, std::unexpected("a clone does not use the witness")});
+    else if (request)
+        out_.add(*std::move(request));
+    find_expiring(now);
+    out_.desired().grants.set(arbiter_ ? std::optional(arbiter_->grants()) : std::nullopt);
+    out_.desired().can_get_grants.set(!arbiter_ || handoff_->is_forced || why_no_lease(now).empty() ||
+                                      why_no_promise().empty());
+    show(now);
+}
+
+void WitnessAgent::configure(Time now) {
+    if (!settings()) {
+        arbiter_.reset();
+        handoff_.set(&Handoff::is_forced, false);
+    }
+    if (!arbiter_) return;
+    std::set<cluster::DirectorId> ids;
+    for (const auto& [id, other] : others())
+        ids.insert(id);
+    arbiter_->set_directors(std::move(ids));
+    arbiter_->configure(now, replica_.name(), settings()->ttl);
+    // The operator's word is about one outage.
+    const auto reasons = arbiter_->reasons(now);
+    const bool has_nothing_to_serve = arbiter_->grants().ends.empty() && unserved(now, {}).empty();
+    if (reasons.lease || reasons.promise || has_nothing_to_serve) handoff_.set(&Handoff::is_forced, false);
+    arbiter_->set_forced(handoff_->is_forced);
+}
+
+// It compares with the former grants, too, because lvsd may have slept through their end.
+void WitnessAgent::find_expiring(Time now) {
+    next_expiry_.reset();
+    if (!arbiter_) return expiring_.clear();
+    const auto& grants = arbiter_->grants();
+    witness::Addresses ending;
+    if (const auto& former = out_.desired().grants.value)
+        for (const auto& [address, end] : former->ends)
+            if (std::max(end, grants.end_of(address)) <= now + kSessionClosing) ending.insert(address);
+    if (!ending.empty()) expired_ = now;
+    std::erase_if(expiring_, [&](const IpAddress& address) {
+        return grants.ends.contains(address) || now >= expired_ + witness::kRenewal;
+    });
+    expiring_.merge(ending);
+    for (const auto& [address, end] : grants.ends)
+        next_expiry_ = earliest({next_expiry_, if_after(now, end - kSessionClosing), end});
+}
+
+// ---- facts ------------------------------------------------------------------------------------------------
+
+std::map<cluster::DirectorId, WitnessAgent::Other> WitnessAgent::others() const {
+    auto out = partners_;
+    for (const auto& member : replica_.members())
+        out.try_emplace(member.id, Other{member.name});
+    out.erase(replica_.id());
+    return out;
+}
+
+std::string WitnessAgent::why_no_promise() const {
+    const auto all = others();
+    std::vector<std::string> silent;
+    for (const auto& [id, other] : all)
+        if (!other.answers) silent.push_back(other.name);
+    if (all.empty()) return "this director knows no other member";
+    return silent.empty() ? "" : fmt::format("no answer from {}", fmt::join(silent, ", "));
+}
+
+std::string WitnessAgent::why_no_lease(Time now) const {
+    const auto& lease = arbiter_->lease();
+    if (now < std::max(begun_, lease.answered()) + witness::kRecent) return {};
+    return lease.failure().empty() ? "etcd answers too slowly" : lease.failure();
+}
+
+std::vector<IpAddress> WitnessAgent::unserved(Time now, Duration at_least) const {
+    std::vector<IpAddress> out;
+    for (const auto& [address, since] : arbiter_->waiting())
+        if (now >= since + at_least && !arbiter_->is_served_elsewhere(now, address)) out.push_back(address);
+    return out;
+}
+
+// ---- the status -------------------------------------------------------------------------------------------
+
+state::Problems WitnessAgent::find_problems(Time now) const {
+    using state::Cause;
+    state::Problems out;
+    const auto no_lease = why_no_lease(now);
+    const auto addresses = unserved(now, kLongestFailover);
+    if (!addresses.empty() && !no_lease.empty() && !handoff_->is_forced) {
+        const auto no_promise = why_no_promise();
+        const auto detail = fmt::format("{}; witness: {}", no_promise.empty() ? "no promise" : no_promise, no_lease);
+        out.push_back({Cause::no_lease, detail, first_of(addresses)});
+    }
+    if (handoff_->is_forced) out.push_back({Cause::takeover_forced});
+    add_error(out, Cause::witness_failed, no_lease);
+    if (replica_.key().empty()) out.push_back({Cause::witness_without_key});
+    if (!no_lease.empty()) return out;
+    // During a move, and for a ttl after a failure, a member's key may still have the address.
+    const auto members = others();
+    for (const auto& address : arbiter_->demanded()) {
+        const auto* holder = arbiter_->lease().holder_of(address);
+        const auto waiting = arbiter_->waiting().find(address);
+        const bool is_stuck = waiting != arbiter_->waiting().end() && now > waiting->second + 2 * settings()->ttl;
+        if (holder == nullptr || (members.contains(holder->director) && !is_stuck)) continue;
+        out.push_back({Cause::leased_elsewhere, holder->name, to_string(address)});
+        break;
+    }
+    return out;
+}
+
+void WitnessAgent::show(Time now) {
+    auto problems = arbiter_ ? find_problems(now) : state::Problems();
+    for (const auto& problem : problems) {
+        if (std::ranges::count(problems_.value, problem.cause, &state::Problem::cause) != 0) continue;
+        const auto alert = alert_of(problem, {});
+        out_.emit(now, events::daemon_event(ev::vrrp_problem, Level::warning, alert.summary + ": " + alert.detail));
+    }
+    if (arbiter_ && problems.empty() && !problems_.value.empty())
+        out_.emit(now, events::daemon_event(ev::vrrp_problem, Level::notice, "the witness works again"));
+    problems_.set(std::move(problems));
+    if (!arbiter_) return shown_.set({});
+    const auto reasons = arbiter_->reasons(now);
+    const auto answered = arbiter_->lease().answered();
+    shown_.set({.configured = true,
+                .reachable = answered != Time{} && now < answered + witness::kRecent,
+                .lease = reasons.lease,
+                .promise = reasons.promise,
+                .forced = handoff_->is_forced});
+}
+
+void WitnessAgent::describe(Readings& readings) const {
+    readings.problems.insert(readings.problems.end(), problems_.value.begin(), problems_.value.end());
+    readings.cluster.witness = shown_.value;
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Runs the witness::Arbiter while the configuration has [cluster.witness], and explains its state. Pure. Owner: the director.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "lvsd/director/config/running_config.hpp"
+#include "lvsd/witness/witness.hpp"
+
+namespace lvs::director {
+
+class WitnessAgent final : public Part {
+public:
+    WitnessAgent(RunningConfig& config, const cluster::Replica& replica, HandoffWriter& handoff, Output& out)
+        : config_(config), replica_(replica), handoff_(handoff), out_(out) {}
+
+    void on_demand(Time now, model::Demand demand);
+    void on_partners(const peers::Partners& partners);
+    void on_ballot(Time now, const peers::Ballot& ballot);
+    void on_answer(const witness::Answer& answer);
+    void run(Time now, const Call& call, const dbus::Takeover& command);
+    void update(Time now);
+
+    // The addresses whose grants are about to end, or just have. A reset of their sessions needs the address.
+    [[nodiscard]] const witness::Addresses& expiring() const { return expiring_; }
+
+    [[nodiscard]] Deadline deadline() const override;
+    void describe(Readings& readings) const override;
+    [[nodiscard]] std::uint64_t generation() const override {
+        return problems_.generation + shown_.generation + out_.desired().can_get_grants.generation;
+    }
+
+private:
+    struct Other {
+        std::string name;
+        bool answers = false;  // on the cluster link
+    };
+    [[nodiscard]] const std::optional<model::Witness>& settings() const {
+        return config_.engine().config().cluster.witness;
+    }
+    [[nodiscard]] std::map<cluster::DirectorId, Other> others() const;
+    [[nodiscard]] std::string why_no_promise() const;        // empty: all directors answer
+    [[nodiscard]] std::string why_no_lease(Time now) const;  // empty: etcd answers
+    [[nodiscard]] std::vector<IpAddress> unserved(Time now, Duration at_least) const;
+    void configure(Time now);
+    void find_expiring(Time now);
+    [[nodiscard]] state::Problems find_problems(Time now) const;
+    void show(Time now);
+
+    RunningConfig& config_;
+    const cluster::Replica& replica_;
+    HandoffWriter& handoff_;
+    Output& out_;
+
+    std::optional<witness::Arbiter> arbiter_;
+    Time begun_{};
+    witness::Effects effects_;
+    std::map<cluster::DirectorId, Other> partners_;
+    std::uint64_t inputs_ = 0;
+    LastSeen updated_;
+    witness::Addresses expiring_;
+    Time expired_{};  // when the last one was found
+    Deadline next_expiry_;
+    Versioned<state::Problems> problems_;
+    Versioned<state::Witness> shown_;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/witness/promises.hpp"
+
+#include <algorithm>
+
+namespace lvs::witness {
+
+void Promises::begin_round(Time now) {
+    stamp_ = std::max(now, stamp_ + Duration(1));
+}
+
+peers::Vote Promises::give(Time now, DirectorId to, Duration stamp, std::vector<IpAddress> addresses) {
+    for (const auto& address : addresses) {
+        auto& entry = entries_[address];
+        entry.given[to] = now + kPromise;
+        entry.received.clear();
+        entry.end = {};
+        entry.void_stamp = stamp_;
+    }
+    return {.kind = peers::Vote::Kind::promise,
+            .stamp = stamp,
+            .addresses = std::move(addresses),
+            .directors = {others_.begin(), others_.end()}};
+}
+
+// A director that was restored from a snapshot may not know every member, so the others' lists count, too.
+std::set<DirectorId> Promises::voters() const {
+    auto out = others_;
+    for (const auto& [director, known] : known_to_)
+        if (others_.contains(director)) out.insert(known.begin(), known.end());
+    out.erase(own_);
+    return out;
+}
+
+void Promises::on_promise(DirectorId from, const peers::Vote& promise) {
+    const Time stamp(promise.stamp);
+    if (!others_.contains(from) || stamp <= started_ || stamp > stamp_ || stamp + kPromise < stamp_) return;
+    known_to_[from] = promise.directors;
+    const auto all = voters();
+    for (const auto& address : promise.addresses) {
+        auto& entry = entries_[address];
+        if (stamp <= entry.void_stamp) continue;
+        entry.given.erase(from);
+        entry.received[from] = std::max(entry.received[from], stamp + kPromise);
+        auto end = Time::max();
+        for (const auto voter : all)
+            end = std::min(end, entry.received[voter]);
+        entry.end = std::max(entry.end, end);
+    }
+}
+
+void Promises::on_release(DirectorId from) {
+    for (auto& [address, entry] : entries_)
+        entry.given.erase(from);
+}
+
+void Promises::forget_old(Time now) {
+    const auto is_over = [now](const auto& promise) { return promise.second <= now; };
+    std::erase_if(entries_, [&](const auto& each) {
+        const auto& entry = each.second;
+        return entry.void_stamp + kPromise < stamp_ && std::ranges::all_of(entry.given, is_over) &&
+               std::ranges::all_of(entry.received, is_over);
+    });
+}
+
+Time Promises::end_of(const IpAddress& address) const {
+    const auto found = entries_.find(address);
+    return found == entries_.end() ? Time{} : found->second.end;
+}
+
+Time Promises::bound_until(const IpAddress& address, bool is_held) const {
+    auto out = is_held ? Time{} : started_ + kPromise;
+    if (const auto found = entries_.find(address); found != entries_.end())
+        for (const auto& [director, end] : found->second.given)
+            out = std::max(out, end);
+    return out;
+}
+
+}  // namespace lvs::witness

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The witness: etcd with its outages, the grants of the routers, and the rule that no address has two holders.
+// tests/sim/witness tries the lease alone under harsher faults.
+#include <algorithm>
+#include <utility>
+
+#include "tests/sim/cluster/world.hpp"
+#include "vrrp/grants.hpp"
+
+namespace lvs::sim {
+namespace {
+
+vrrp::GrantEnds grant_ends(const Host& host, const Router& router) {
+    return vrrp::ends_of(host.grants ? &*host.grants : nullptr, vrrp::needed_grants(router.config, Family::ipv4));
+}
+
+}  // namespace
+
+// ---- the drivers ------------------------------------------------------------------------------------------
+
+void Daemon::set_grants(const std::optional<model::Grants>& grants) {
+    host_.grants = grants;
+    for (const auto& [election, router] : host_.routers)
+        world_.obey_grants(host_, election);
+    read_demand();
+}
+
+void Daemon::read_demand() {
+    if (!desired().is_running() || !desired().config->cluster.witness) return;
+    std::vector<vrrp::Claimant> claimants;
+    for (const auto& [election, router] : host_.routers)
+        claimants.push_back({vrrp::needed_grants(router.config, Family::ipv4), "",
+                             router.machine.state() == vrrp::State::master, router.machine.ready() && !host_.warden,
+                             grant_ends(host_, router).first});
+    auto demand = vrrp::demand_of(claimants);
+    if (has_routers() && host_.grants) demand.withdrawals = host_.grants->withdrawals;
+    handle(std::move(demand));
+}
+
+void Daemon::carry_out(const peers::Ballot& ballot) {
+    if (!channel_) return;
+    peers::Effects effects;
+    channel_->send_ballot(ballot, effects);
+    update_link(std::move(effects));
+}
+
+void Daemon::carry_out(witness::Request& request) {
+    const bool is_lost = world_.now < host_.without_etcd_until;
+    after(is_lost ? witness::kTimeout : 2ms, [this, request, is_lost] {
+        if (is_lost) return handle(witness::Answer{request.serial, std::unexpected("timeout")});
+        handle(world_.etcd.transact(world_.now, request, world_.etcd.renew(world_.now, request)));
+    });
+}
+
+void World::obey_grants(Host& host, const model::Election& election) {
+    if (!host.grants) return;
+    const auto& router = host.routers.at(election);
+    if (const auto end = grant_ends(host, router).for_machine(router.machine.state()))
+        steer(host, election, vrrp::Grant{vrrp::Time(end->time_since_epoch())});
+}
+
+// ---- faults and rules -------------------------------------------------------------------------------------
+
+void World::disturb_etcd() {
+    if (!config_.cluster.witness || !delays_.chance(15)) return;
+    const auto end = now + delay(15s);
+    for (auto& host : hosts) {
+        if (delays_.chance(30)) continue;
+        say(&host, "does not reach etcd for " + to_string(end - now));
+        host.without_etcd_until = end;
+    }
+}
+
+void World::check_one_holder() const {
+    if (!config_.cluster.witness) return;
+    std::map<IpAddress, const Host*> holders;
+    for (const auto& host : hosts)
+        for (const auto& [election, router] : host.routers) {
+            if (router.machine.state() != vrrp::State::master) continue;
+            for (const auto& each : router.config.addresses) {
+                if (host.grants && now >= host.grants->end_of(each.address)) continue;
+                if (holders.try_emplace(each.address, &host).first->second != &host)
+                    fail(host, "two directors hold " + to_string(each.address));
+            }
+        }
+}
+
+}  // namespace lvs::sim

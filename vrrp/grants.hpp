@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Translates between virtual routers and the grants of single addresses (lvsd/model/grants.hpp). Pure.
+#pragma once
+
+#include <span>
+#include <string>
+#include <vector>
+
+#include "lvsd/model/grants.hpp"
+#include "vrrp/vrrp.hpp"
+
+namespace lvs::vrrp {
+
+// The address whose grant `address` needs. Every link may have the same link-local address, so such an address goes with
+// the router's lowest other one.
+[[nodiscard]] IpAddress granted_as(const model::VirtualRouter& router, const IpAddress& address);
+[[nodiscard]] std::vector<IpAddress> needed_grants(const model::VirtualRouter& router, Family family);
+
+struct GrantEnds {  // both are Time::max() if no grant is needed
+    lvs::Time first = lvs::Time::max(), last = lvs::Time::max();
+    // The end for the machine; absent: it keeps the one that it has. A takeover needs all grants. A master goes on with
+    // some, because a reload may have just given it other addresses.
+    [[nodiscard]] std::optional<lvs::Time> for_machine(State state) const;
+};
+// `grants`: null without a witness. It does not allocate.
+[[nodiscard]] GrantEnds ends_of(const model::Grants* grants, std::span<const IpAddress> needed);
+
+struct Claimant {  // one machine
+    std::vector<IpAddress> needed{};
+    std::string group{};  // empty: it is in no sync group
+    bool is_master = false, is_ready = false;
+    lvs::Time first_end = lvs::Time::max();  // as in GrantEnds
+};
+[[nodiscard]] model::Demand demand_of(std::span<const Claimant> claimants);
+
+}  // namespace lvs::vrrp
