@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <ranges>
 
+#include "lvsd/cluster/io/file_owner.hpp"
 #include "lvsd/cluster/store.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
@@ -76,7 +77,7 @@ public:
             ::rmdir(folder.c_str());  // fails if it has got a file
     }
 
-    // A file keeps its mode and group, and a symbolic link stays. A new file gets those of `main`. A secret is only
+    // A file keeps its owner and mode, and a symbolic link stays. A new file gets those of `main`. A secret is only
     // for the owner, unless it replaces a restricted file.
     Result<void> add(const FileChange& change, const std::string& main, bool is_secret = false) {
         std::error_code ignored;
@@ -93,9 +94,7 @@ public:
         const bool has_model =
             ::stat(place.c_str(), &model) == 0 ||
             (change.next != nullptr && !change.next->is_private && ::stat(main.c_str(), &model) == 0);
-        if (!has_model) return {};
-        const bool has_group = ::chown(hidden.c_str(), static_cast<uid_t>(-1), model.st_gid) == 0;
-        ::chmod(hidden.c_str(), model.st_mode & (has_group || (model.st_mode & S_IROTH) != 0 ? 0777U : 0700U));
+        if (has_model && change.next != nullptr) copy_owner_and_mode(model, hidden, change.next->text);
         return {};
     }
 
