@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::size_t kMaxConfirmations = 64;
 
-// Both sides of a partition may commit. All directors put the two revisions into this order.
+// The order of revisions that arrive together, or that have no lineage.
 bool is_older(const Revision& a, const Revision& b) {
     return std::tie(a.number, a.id) < std::tie(b.number, b.id);
 }
@@ -40,11 +40,49 @@ std::optional<Time> History::Entry::lapses() const {
     return revision.confirm_within == Duration{} ? std::nullopt : std::optional(applied + revision.confirm_within);
 }
 
+History::History(std::vector<Entry> entries, Disk disk) : entries_(std::move(entries)), disk_(disk) {
+    fill_lineages();
+}
+
+// For the revisions of an older lvsd. The number of a rollout is the same on all directors.
+void History::fill_lineages() {
+    const Lineage none;
+    const auto* parent = &none;
+    for (auto& [revision, applied, files] : entries_) {
+        if (revision.lineage.empty()) {
+            revision.lineage = child_of(*parent, files->hash, !revision.is_local);
+            auto& depth = revision.lineage.front().depth;
+            depth = std::max<std::uint64_t>(depth, revision.number);
+        }
+        if (revision.confirm_within == Duration{}) parent = &revision.lineage;
+    }
+}
+
 // With nothing to go back to, the oldest one stays.
 const History::Entry* History::head(Time now) const {
     for (const auto& entry : std::views::reverse(entries_))
         if (!entry.has_lapsed(now)) return &entry;
     return entries_.empty() ? nullptr : &entries_.front();
+}
+
+const History::Entry* History::firm_head() const {
+    return head(Time::max() - Duration(1));
+}
+
+const History::Entry* History::entry_of(RevisionId id) const {
+    const auto found = std::ranges::find(entries_, id, id_of);
+    return found == entries_.end() ? nullptr : &*found;
+}
+
+Lineage History::base(Time now) const {
+    if (entries_.empty()) return {};
+    if (disk_.revision == 0 || disk_.written == head(now)->files->hash) return head(now)->revision.lineage;
+    const auto* written = entry_of(disk_.revision);
+    return written != nullptr ? written->revision.lineage : child_of({}, disk_.written, false);
+}
+
+bool History::is_outdated(Time now, const Blob& files) const {
+    return !entries_.empty() && head(now)->files->hash != files->hash && files->hash == disk_.written;
 }
 
 bool History::is_written(Time now) const {
@@ -102,24 +140,53 @@ void History::insert(Entry entry) {
     const auto is_newer = [&entry](const Entry& each) {
         return !entry.revision.is_local && !each.revision.is_local && is_older(entry.revision, each.revision);
     };
-    const auto place = std::ranges::find_if(entries_, is_newer);
+    const auto place = entry.revision.lineage.empty() ? std::ranges::find_if(entries_, is_newer) : entries_.end();
     entries_.insert(place, std::move(entry));
+    fill_lineages();
     const auto is_firm = [](const Entry& each) { return !each.lapses(); };
     if (entries_.size() > kMaxRevisions)  // the oldest one, unless all others may lapse
         entries_.erase(entries_.begin() + (std::any_of(entries_.begin() + 1, entries_.end(), is_firm) ? 0 : 1));
     ++generation_;
 }
 
+void History::adopt(Entry entry) {
+    auto& revision = entry.revision;
+    std::erase_if(entries_, [&revision](const Entry& each) { return each.revision.id == revision.id; });
+    revision.number = std::max(revision.number, last_number() + 1);
+    insert(std::move(entry));
+}
+
+void History::receive(Time now, Entry entry) {
+    if (entries_.empty() || entry.revision.lineage.empty()) return insert(std::move(entry));
+    if (contains(entry.revision.lineage, head(now)->revision.lineage)) adopt(std::move(entry));
+}
+
+void History::merge_into_head(Time now, const Lineage& lineage) {
+    auto& revision = entries_.at(static_cast<std::size_t>(head(now) - entries_.data())).revision;
+    auto both = merged(revision.lineage, lineage);
+    if (both == revision.lineage) return;
+    revision.is_local = !both.front().is_shared;
+    revision.lineage = std::move(both);
+    ++generation_;
+}
+
 void History::record(Time now, Revision revision, const Blob& files) {
-    revision.number = last_number() + 1;
-    if (entries_.empty() || head(now)->files->hash != files->hash) insert({std::move(revision), now, files});
+    const bool is_new = entries_.empty() || head(now)->files->hash != files->hash;
+    if (is_new || !contains_shared(head(now)->revision.lineage, revision.lineage)) {
+        revision.number = last_number() + 1;
+        revision.lineage = child_of(merged(base(now), revision.lineage), files->hash, false);
+        insert({std::move(revision), now, files});
+    }
     on_written(*head(now));
 }
 
+// Former files may have come from a backup, so no other director takes them.
 void History::record_start(Time now, Revision revision, const Blob& files) {
-    const bool is_unfinished = !entries_.empty() && head(now)->files->hash != files->hash &&
-                               (files->hash == disk_.written || files->hash == disk_.proposed);
-    if (!is_unfinished) record(now, std::move(revision), files);
+    const bool is_proposed =
+        !entries_.empty() && head(now)->files->hash != files->hash && files->hash == disk_.proposed;
+    if (is_proposed || is_outdated(now, files)) return;
+    if (std::ranges::count(base(now), files->hash, &Ancestor::files) != 0) revision.is_reload = false;
+    record(now, std::move(revision), files);
 }
 
 void History::update(Time now, ReplicatedSet& set, DirectorId self) {
@@ -130,8 +197,8 @@ void History::update(Time now, ReplicatedSet& set, DirectorId self) {
         const auto is_due = [&](const auto& due) {
             return due.value.revision == item.value.id && due.value.director == self;
         };
-        if (item.blob && std::ranges::any_of(dues, is_due) && std::ranges::count(entries_, item.value.id, id_of) == 0)
-            insert({item.value, item.added, item.blob});
+        if (item.blob && std::ranges::any_of(dues, is_due) && entry_of(item.value.id) == nullptr)
+            receive(now, {item.value, item.added, item.blob});
     }
     for (const auto& [id, added, confirmation, blob] : set.all<Confirmation>())
         if (const auto entry = std::ranges::find(entries_, confirmation.revision, id_of); entry != entries_.end())

@@ -6,13 +6,14 @@
 //
 // A revision comes from this director's own files (record), or from a rollout. The coordinator of a rollout commits it
 // by adding the Revision and one DueRevision for each member to the replicated set. A member erases its own once it has
-// written the files. So a director that has lost its state never falls back to an old apply.
+// written the files. It takes only a descendant of its head. branches.hpp has the other ways to catch up.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "lvsd/cluster/lineage.hpp"
 #include "lvsd/cluster/replicated_set.hpp"
 
 namespace lvs::cluster {
@@ -28,10 +29,12 @@ struct Revision {  // its blob is the encoded Bundle
     std::uint32_t number = 0;  // for the operator; a rollout's is above those of all its directors
     std::string user{}, director{}, summary{};
     Duration confirm_within{};           // 0: it needs no confirmation, or has it
-    bool is_local = true;                // only one director has it
+    bool is_local = true;                // it was not for all members
     std::vector<std::uint64_t> texts{};  // hashes of its files
     // The hashes of the files that not everybody could read. A Bundle has no modes, because they differ among directors.
     std::vector<std::uint64_t> restricted{};
+    Lineage lineage{};
+    bool is_reload = false;  // it is local, but a member that did not run then may take it
     UnknownFields unknown{};
 };
 struct DueRevision {
@@ -82,15 +85,18 @@ public:
     };
 
     History() = default;
-    History(std::vector<Entry> entries, Disk disk) : entries_(std::move(entries)), disk_(disk) {}
+    History(std::vector<Entry> entries, Disk disk);
 
-    // These files are in force, and the operator has put them there. It numbers the revision.
+    // These files are in force, and the operator has put them there. It numbers the revision. Its parents are
+    // those in its lineage, and base().
     void record(Time now, Revision revision, const Blob& files);
     // The same at a start, unless the files are those of an apply that lvsd has not finished.
     void record_start(Time now, Revision revision, const Blob& files);
     void propose(std::uint64_t hash);  // 0: no rollout is open
     void on_written(const Entry& entry);
     void clear();
+    void adopt(Entry entry);                                 // a descendant of the head
+    void merge_into_head(Time now, const Lineage& lineage);  // it has the same files
 
     // Takes the revisions that are due here and the confirmations, and erases what nobody needs from the set.
     void update(Time now, ReplicatedSet& set, DirectorId self);
@@ -99,7 +105,13 @@ public:
     // Adds a Confirmation for the head. False: it awaits none.
     [[nodiscard]] bool confirm(Time now, ReplicatedSet& set) const;
 
-    [[nodiscard]] const Entry* head(Time now) const;  // null: it is empty
+    [[nodiscard]] const Entry* head(Time now) const;           // null: it is empty
+    [[nodiscard]] const Entry* firm_head() const;              // the head if nobody confirms
+    [[nodiscard]] const Entry* entry_of(RevisionId id) const;  // null: there is none
+    // The lineage of the files on the disk, which an operator would edit.
+    [[nodiscard]] Lineage base(Time now) const;
+    // Whether these files are on the disk only because lvsd has not written the head.
+    [[nodiscard]] bool is_outdated(Time now, const Blob& files) const;
     [[nodiscard]] bool is_written(Time now) const;
     [[nodiscard]] const std::vector<Entry>& entries() const { return entries_; }  // the oldest first
     [[nodiscard]] const Disk& disk() const { return disk_; }
@@ -113,6 +125,8 @@ public:
 
 private:
     void insert(Entry entry);
+    void receive(Time now, Entry entry);
+    void fill_lineages();
     void set_disk(Disk disk);
 
     std::vector<Entry> entries_;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/cluster/branches.hpp"
 #include "lvsd/cluster/replica.hpp"
 #include "lvsd/peers/peers.hpp"
 
@@ -13,6 +14,10 @@ namespace {
 
 constexpr std::size_t kTokenBytes = 16, kKeyBytes = 32, kMaxTokens = 8;
 constexpr Duration kKeyWritten = std::chrono::minutes(1);  // by then every member has a new key in its file
+
+void erase_branch(ReplicatedSet& set, DirectorId director) {
+    set.erase_if<BranchEntry>([director](const auto& item) { return item.value.director == director; });
+}
 
 }  // namespace
 
@@ -50,10 +55,13 @@ void Replica::read_members() {
         drop(id);
 }
 
-// A director that was installed anew has another id. It takes the place of the absent member at its address.
+// A director that was installed anew has another id. It takes the place of the absent member with its address
+// or its name. If it has both, the connection to that one need not have timed out.
 void Replica::note_member(Time now, const Member& member) {
     const auto is_replaced = [&](const Member& each) {
-        return each.id != member.id && each.id != id_ && each.address == member.address && !peers_.contains(each.id);
+        if (each.id == member.id || each.id == id_) return false;
+        const bool is_there = each.address == member.address, has_name = each.name == member.name;
+        return peers_.contains(each.id) ? is_there && has_name : is_there || has_name;
     };
     const auto interface_to = [this](const Member& each) {
         const auto found = std::ranges::find(neighbors_, each, &Neighbor::member);
@@ -68,6 +76,7 @@ void Replica::note_member(Time now, const Member& member) {
     for (const auto& [id, added, each, blob] : shared().all<Member>()) {
         if (is_replaced(each))
             shared().erase_if<DueRevision>([&each](const auto& due) { return due.value.director == each.id; });
+        if (is_replaced(each) && each.name != member.name) erase_branch(shared(), each.id);
         if (each == member || is_on_other_network(each))
             is_known = true;
         else if (each.id == member.id || is_replaced(each))
@@ -79,6 +88,7 @@ void Replica::note_member(Time now, const Member& member) {
 void Replica::remove(Time now, DirectorId member) {
     shared().erase_if<Member>([member](const auto& item) { return item.value.id == member; });
     shared().erase_if<DueRevision>([member](const auto& item) { return item.value.director == member; });
+    erase_branch(shared(), member);
     shared().add(now, RemovedMember{member});
     tokens_.clear();
     read_members();
@@ -91,6 +101,7 @@ void Replica::leave_original() {
     const auto all = [](const auto&) { return true; };
     shared().erase_if<Member>(all);
     shared().erase_if<DueRevision>(all);
+    shared().erase_if<BranchEntry>(all);
     shared().erase_if<NextKey>(all);
     new_key_ = random_text(kKeyBytes);
     is_clone_ = false;

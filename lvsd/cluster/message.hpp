@@ -50,10 +50,11 @@ struct Saved {  // the sender's state directory has these changes
 
 // One apply (rollout.hpp).
 struct Prepare {
-    Revision revision;
+    Revision revision;  // until the commit, its lineage lacks the revision itself
     Blob files;
     bool force = false;
     std::vector<std::uint64_t> former;  // hashes of the files that the sender runs with
+    Lineage base{};                     // a director refuses if this lacks its head; empty: none does
 };
 struct Vote {  // answers Prepare and Switch
     RevisionId revision = 0;
@@ -63,6 +64,8 @@ struct Vote {  // answers Prepare and Switch
     bool has_it = false;               // it runs with these files, and has them on its disk
     bool changes = false;              // its plan is not empty
     std::vector<std::string> notes{};  // sentences for the operator
+    Lineage lineage{};                 // its head has it
+    bool cannot_write = false;         // it will run with the files, and write them later
 };
 struct Switch {
     RevisionId revision = 0;

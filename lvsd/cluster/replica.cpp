@@ -19,6 +19,7 @@ Replica::Replica(DirectorId id, std::string seed) : id_(id), seed_(std::move(see
 
 void Replica::restore(Topic topic, Time taken, const SetState& state) {
     if (set(topic).merge(taken, state)) stored_.of(topic) = state.seen;
+    set(topic).mark_as_estimated();
 }
 
 void Replica::configure(Time now, Settings settings) {

@@ -16,7 +16,8 @@
 // operator puts into the file counts at once, and ends the connections of the former one.
 //
 // Files: replica.cpp (connections and states), membership.cpp (members, tokens, keys), replicated_set.cpp, history.cpp,
-// link_addresses.cpp, rollout.cpp, store.cpp (the state directory), message.hpp, encoding.cpp and schema.cpp (the bytes).
+// lineage.cpp, branches.cpp, link_addresses.cpp, rollout.cpp, store.cpp (the state directory),
+// message.hpp, encoding.cpp and schema.cpp (the bytes).
 // All of it is pure: no clock, no socket, no thread. VRRP and traffic never wait for it, except that a
 // starting director waits a moment for the state of the others. Owner: the director.
 #pragma once

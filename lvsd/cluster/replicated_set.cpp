@@ -35,12 +35,35 @@ void ReplicatedSet::erase(ItemId id) {
     note(found.mapped().kind);
 }
 
+void ReplicatedSet::mark_as_estimated() {
+    for (auto& [id, entry] : entries_)
+        entry.is_estimated = true;
+}
+
+bool ReplicatedSet::is_estimated(ItemId id) const {
+    const auto found = entries_.find(id);
+    return found != entries_.end() && found->second.is_estimated;
+}
+
+void ReplicatedSet::correct_age(Time now, Entry& entry, const Payload& other) {
+    constexpr Duration kTransit = std::chrono::seconds(1);  // a message makes an item seem younger
+    if (!entry.is_estimated) return;
+    entry.is_estimated = other.is_estimated;
+    const auto added = now - other.age;
+    const bool is_later = added > entry.added + kTransit;
+    const bool is_earlier = added + kTransit < entry.added;
+    if (!is_later && (!is_earlier || other.is_estimated)) return;
+    entry.added = added;
+    note(entry.kind);
+}
+
 SetState ReplicatedSet::state(Time now, const Version& known) const {
     SetState out{seen_, {}};
     for (const auto& [id, entry] : entries_) {
         auto& payload = out.items.emplace_hint(out.items.end(), id, std::nullopt)->second;
         if (!covers(known, id))
-            payload = {entry.kind, age_at(now, entry.added), entry.value, entry.blob, entry.unknown};
+            payload = {entry.kind, age_at(now, entry.added), entry.value,
+                       entry.blob, entry.is_estimated,       entry.unknown};
     }
     return out;
 }
@@ -56,13 +79,15 @@ bool ReplicatedSet::merge(Time now, const SetState& other) {
         return is_erased;
     });
     for (const auto& [id, payload] : other.items) {
-        if (const auto own = entries_.find(id);
-            own != entries_.end() && !own->second.blob && payload && payload->blob) {
+        const auto own = entries_.find(id);
+        if (own != entries_.end() && payload) correct_age(now, own->second, *payload);
+        if (own != entries_.end() && !own->second.blob && payload && payload->blob) {
             own->second.blob = payload->blob;  // its file was damaged
             note(own->second.kind);
         }
         if (covers(seen_, id)) continue;
-        entries_.emplace(id, Entry{payload->kind, now - payload->age, payload->value, payload->blob, payload->unknown});
+        entries_.emplace(id, Entry{payload->kind, now - payload->age, payload->value, payload->blob,
+                                   payload->is_estimated, payload->unknown});
         note(payload->kind);
     }
     if (!covers(seen_, other.seen)) ++generation_;

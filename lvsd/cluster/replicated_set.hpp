@@ -6,6 +6,9 @@
 // It is an observed-remove set without tombstones (Bieniusa et al., "An optimized conflict-free replicated set", 2012).
 // An item never changes; a writer erases it and adds another. An erasure removes only items that the eraser has seen.
 // So after two directors have each replaced the same item, both new ones exist, and the reader chooses between them.
+//
+// Items have ages, which the monotonic clocks count. Only the wall clock knows how long lvsd did not run, so the ages from
+// a disk are estimated. In a merge, a counted age replaces an estimated one, and the lower of two estimates wins.
 #pragma once
 
 #include <array>
@@ -47,6 +50,8 @@ enum class Kind : std::uint8_t {
     acme_order,
     acme_challenge,
     acme_certificate,
+    branch_entry,
+    own_files,
 };
 
 struct Payload {
@@ -54,6 +59,7 @@ struct Payload {
     Duration age{};  // the time since the item was added
     std::string value;
     Blob blob;
+    bool is_estimated = false;  // its age
     UnknownFields unknown{};
 };
 struct SetState {
@@ -75,10 +81,12 @@ public:
     explicit ReplicatedSet(std::uint64_t writer = 0) : writer_(writer) {}
 
     template <class T>
-    ItemId add(Time added, const T& value, Blob blob = nullptr) {
+    ItemId add(Time added, const T& value, Blob blob = nullptr, bool has_estimated_age = false) {
         static_assert(std::is_same_v<decltype(T::unknown), UnknownFields>, "a changed copy must keep later fields");
-        return insert({static_cast<std::uint8_t>(T::kKind), added, encode(value), std::move(blob)});
+        return insert({static_cast<std::uint8_t>(T::kKind), added, encode(value), std::move(blob), has_estimated_age});
     }
+    void mark_as_estimated();  // the ages of all items
+    [[nodiscard]] bool is_estimated(ItemId id) const;
     void erase(ItemId id);
     template <class T, class Fits>
     void erase_if(Fits fits) {
@@ -96,7 +104,7 @@ public:
                     out.push_back({id, entry.added, *std::move(value), entry.blob});
         return out;
     }
-    // Rises when an item of this type comes or goes.
+    // Rises when an item of this type comes or goes, or gets another age.
     template <class T>
     [[nodiscard]] std::uint64_t generation() const {
         return generations_.at(static_cast<std::size_t>(T::kKind));
@@ -118,9 +126,11 @@ private:
         Time added{};
         std::string value;
         Blob blob;
+        bool is_estimated = false;
         UnknownFields unknown{};
     };
     ItemId insert(Entry entry);
+    void correct_age(Time now, Entry& entry, const Payload& other);
     void note(std::uint8_t kind);
 
     std::uint64_t writer_;

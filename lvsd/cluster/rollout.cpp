@@ -71,10 +71,13 @@ void Rollout::switch_next(Time now, Replica& replica) {
     }
     std::vector<DirectorId> ids;
     auto& number = prepare_.revision.number;
+    auto& lineage = prepare_.revision.lineage;
     for (const auto& each : directors_) {
         ids.push_back(each.id);
         number = std::max(number, each.plan.last_number + 1);
+        lineage = merged(lineage, each.plan.lineage);
     }
+    lineage = child_of(lineage, prepare_.files->hash, !revision().is_local);
     is_committed_ = !std::ranges::all_of(directors_, [](const Director& each) { return each.plan.has_it; });
     if (is_committed_) commit(now, replica.shared(), revision(), prepare_.files, ids);
     finish(replica);
@@ -90,7 +93,7 @@ void Rollout::check_written(Time now, const Replica& replica) {
             return due.value.director == each.id && due.value.revision == revision().id;
         };
         if (each.result == Outcome::switched && std::ranges::none_of(dues, is_due)) each.result = Outcome::written;
-        waits |= each.result == Outcome::switched && replica.epoch(each.id) == each.epoch;
+        waits |= each.result == Outcome::switched && !each.plan.cannot_write && replica.epoch(each.id) == each.epoch;
     }
     if (!waits || now >= deadline_) stage_ = Stage::ended;
 }

@@ -6,6 +6,7 @@
 #include <lvsd/cluster/cluster.pb.h>
 
 #include "lvsd/base/overloaded.hpp"
+#include "lvsd/cluster/branches.hpp"
 #include "lvsd/cluster/replica.hpp"
 #include "lvsd/cluster/store.hpp"
 
@@ -32,12 +33,16 @@ struct Mapping<cluster::Blob> {
 };
 
 LVS_PROTO_FIELDS(cluster::ItemId, writer, serial);
-LVS_PROTO_FIELDS(cluster::Payload, kind, age, value, blob);
+LVS_PROTO_FIELDS(cluster::Payload, kind, age, value, blob, is_estimated);
 LVS_PROTO_FIELDS(cluster::SetState, seen, items);
 LVS_PROTO_FIELDS(cluster::Member, id, name, address);
 LVS_PROTO_FIELDS(cluster::RemovedMember, id);
 LVS_PROTO_FIELDS(cluster::NextKey, key, replaces, is_active);
-LVS_PROTO_FIELDS(cluster::Revision, id, number, user, director, summary, confirm_within, is_local, texts, restricted);
+LVS_PROTO_FIELDS(cluster::Ancestor, files, depth, is_shared);
+LVS_PROTO_FIELDS(cluster::Revision, id, number, user, director, summary, confirm_within, is_local, texts, restricted,
+                 lineage, is_reload);
+LVS_PROTO_FIELDS(cluster::BranchEntry, director, name, revision);
+LVS_PROTO_FIELDS(cluster::OwnFiles, director, member);
 LVS_PROTO_FIELDS(cluster::DueRevision, director, revision);
 LVS_PROTO_FIELDS(cluster::Confirmation, revision);
 LVS_PROTO_FIELDS(cluster::Bundle::File, name, text, is_private);
@@ -48,8 +53,8 @@ LVS_PROTO_FIELDS(cluster::Hello, id, session, name, seen, needs);
 LVS_PROTO_FIELDS(cluster::Welcome, key, refusal);
 LVS_PROTO_FIELDS(cluster::Update, topic, state);
 LVS_PROTO_FIELDS(cluster::Saved, stored);
-LVS_PROTO_FIELDS(cluster::Prepare, revision, files, force, former);
-LVS_PROTO_FIELDS(cluster::Vote, revision, refusal, masters, last_number, has_it, changes, notes);
+LVS_PROTO_FIELDS(cluster::Prepare, revision, files, force, former, base);
+LVS_PROTO_FIELDS(cluster::Vote, revision, refusal, masters, last_number, has_it, changes, notes, lineage, cannot_write);
 LVS_PROTO_FIELDS(cluster::Switch, revision);
 LVS_PROTO_FIELDS(cluster::Finish, revision);
 LVS_PROTO_FIELDS(cluster::CountConnections, question, target);
@@ -123,6 +128,8 @@ LVS_ENCODING(cluster, Member);
 LVS_ENCODING(cluster, RemovedMember);
 LVS_ENCODING(cluster, NextKey);
 LVS_ENCODING(cluster, Revision);
+LVS_ENCODING(cluster, BranchEntry);
+LVS_ENCODING(cluster, OwnFiles);
 LVS_ENCODING(cluster, DueRevision);
 LVS_ENCODING(cluster, Confirmation);
 LVS_ENCODING(cluster, Bundle);

@@ -43,6 +43,7 @@ struct Apply {
     std::string path{};  // empty: lvsd's own file
     bool force = false;  // despite the guard of the plan
     RolloutOptions rollout{};
+    bool is_reload = false;  // its scope is local, but the operator has not asked for that
 };
 struct Rollback {
     std::uint32_t number = 0;  // in the history; 0: the configuration before this one

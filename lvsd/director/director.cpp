@@ -180,9 +180,10 @@ void Director::derive(Time now, const Observed& observed) {
         table_.derive();
         health_.derive(now, observed);
         routes_.derive(now, observed);
-        routers_.derive();
+        routers_.derive(cluster_.is_stale());
         for (const auto& router : mastership_.leaving())
             mastership_.let_go(now, router);
+        mastership_.set_behind(cluster_.is_stale().value);
         mastership_.derive(now);
     }
     reloader_.derive();

@@ -262,6 +262,7 @@ void fields(V& visit, S& s) {
 template <class V, Either<Revision> S>
 void fields(V& visit, S& s) {
     visit("number", s.number);
+    visit("parent", s.parent);
     visit("applied_us", s.applied);
     visit("user", s.user);
     visit("director", s.director);

@@ -65,6 +65,8 @@ constexpr std::array kCauses{
     CauseRow{Cause::replication_key, AlertKind::replication, kNotReplicated, "{0}", "{2}"},
     CauseRow{Cause::replication_name, AlertKind::replication, kNotReplicated, "{0}",
              "hostnamectl hostname NAME; systemctl restart lvsd  # on one of the two"},
+    CauseRow{Cause::config_fork, AlertKind::config_fork, "the configurations of this director and {1} have forked",
+             "{0}", "lvsctl history  # on both; merge the files on one, and there: lvsctl apply --force"},
     CauseRow{Cause::config_behind, AlertKind::config_behind,
              "this director does not have the cluster's configuration or key in force and on its disk", "{0}",
              "lvsctl history; journalctl -u lvsd LVSD_EVENT=reload-refused"},

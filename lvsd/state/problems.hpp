@@ -30,6 +30,7 @@ enum class Cause : std::uint8_t {
     replication,
     replication_key,   // a member has another key
     replication_name,  // a member has the name of this director
+    config_fork,       // subject: the member
     config_behind,
     check_skipped,
     router_refused,

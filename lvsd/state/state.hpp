@@ -325,6 +325,7 @@ struct Revision {  // a configuration in this director's history
     bool is_local = false;  // it was for this director alone
     bool is_current = false;
     WallTime confirm_deadline;  // lvsd goes back then, or has done so; zero: it needs no confirmation, or has it
+    std::uint32_t parent = 0;   // its number; 0: the history does not have it
     friend bool operator==(const Revision&, const Revision&) = default;
 };
 

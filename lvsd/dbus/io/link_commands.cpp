@@ -147,6 +147,7 @@ Command read_rollback(Arguments& in, const View&) {
 
 Command read_reload(Arguments& in, const View&) {
     Apply out;
+    out.is_reload = true;
     out.rollout.scope = Scope::local;
     out.rollout.user = user_text(link_of(in.call()), "");
     return out;

@@ -12,9 +12,11 @@
 namespace lvs::director {
 namespace {
 
-model::Config routers_of(const model::Config& config) {
+model::Config routers_of(const model::Config& config, bool is_stale) {
     auto out = with_balancing(config, config.global.track_self_check && !config.services.empty());
     out.global = config.global;
+    for (auto& router : out.routers)
+        router.preempt = router.preempt && !is_stale;
     return out;
 }
 
@@ -189,7 +191,7 @@ void VirtualRouters::steer(Time now, RequestId id, const dbus::OverrideRouter& c
 
 // ---- output -----------------------------------------------------------------------------------------------
 
-void VirtualRouters::derive() {
+void VirtualRouters::derive(const Versioned<bool>& is_stale) {
     const auto& config = engine_.config();
     record_holds();
     if (masters_.catch_up(config_.reloads() + last_role_.generation)) {
@@ -199,7 +201,8 @@ void VirtualRouters::derive() {
         desired_.masters.set(std::move(masters));
     }
     if (!desired_.is_serving()) return;
-    if (routers_.catch_up(config_.reloads())) desired_.routers.replace({routers_of(config), handoff_->held});
+    if (routers_.catch_up(config_.reloads() + is_stale.generation))
+        desired_.routers.replace({routers_of(config, is_stale.value), handoff_->held});
 }
 
 // The handoff has the identities of the routers only while one is held.

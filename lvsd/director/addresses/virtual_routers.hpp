@@ -27,7 +27,7 @@ public:
     // Drains the routers that are about to give up their role, and carries out the commands that have waited for that.
     void update_moves(Time now, const Observed& observed, bool is_stopping);
     [[nodiscard]] bool are_all_drained() const;
-    void derive();
+    void derive(const Versioned<bool>& is_stale);  // as in ClusterAgent
 
     [[nodiscard]] Deadline deadline() const override { return moves_.deadline(); }
     [[nodiscard]] std::uint64_t generation() const override { return moves_.generation(); }

@@ -41,10 +41,31 @@ cluster::ClientAddresses client_addresses_in(const model::Config& config) {
     return out;
 }
 
+std::uint32_t parent_number(const cluster::History& history, const cluster::History::Entry& child) {
+    std::uint32_t out = 0;
+    const auto& lineage = child.revision.lineage;
+    for (const auto* each = history.entries().data(); each != &child; ++each) {
+        const auto found = std::ranges::find(lineage, each->files->hash, &cluster::Ancestor::files);
+        if (found != lineage.end() &&
+            (found == lineage.begin() ? each + 1 == &child : found->depth == lineage[1].depth))
+            out = each->revision.number;
+    }
+    return out;
+}
+
+std::string fork_text(const cluster::Fork& fork) {
+    return fmt::format("configuration {} on {} has changes that this director lacks; each keeps its own", fork.number,
+                       fork.member);
+}
+
 }  // namespace
 
 ClusterAgent::ClusterAgent(Time now, Start& start, Files& files)
-    : files_(files), host_name_(start.name), machine_(start.machine), replica_(start.id, start.seed) {
+    : files_(files),
+      host_name_(start.name),
+      machine_(start.machine),
+      replica_(start.id, start.seed),
+      branches_(now, replica_, history_) {
     auto store = std::exchange(start.store, {});
     const cluster::Owner self{start.machine, start.id, !start.config.files.key.value_or("").empty()};
     if (cluster::is_clone(store, self, start.addresses)) replica_.mark_as_clone();
@@ -93,18 +114,40 @@ void ClusterAgent::update(Time now, std::vector<cluster::Neighbor> neighbors, Ef
                                           fmt::format("{} ({}) has joined", found->name, to_string(found->address))),
                      now});
     }
+    const auto* before = history_.head(now);
+    const auto former = before != nullptr ? before->files->hash : 0;
     update_history(now);
+    if (const auto* head = history_.head(now); head != nullptr && head->files->hash != former && !runs_head(now)) {
+        const auto text =
+            fmt::format("catching up with configuration {} of {}", head->revision.number, head->revision.director);
+        out.emplace_back(Emit{events::daemon_event(ev::cluster, Level::notice, text), now});
+    }
+}
+
+void ClusterAgent::report_forks(Time now, Effects& out) {
+    for (const auto& fork : branches_.forks())
+        if (std::ranges::count(reported_forks_, fork.member, &cluster::Fork::member) == 0)
+            out.emplace_back(Emit{events::daemon_event(ev::cluster, Level::error, "a fork: " + fork_text(fork)), now});
+    reported_forks_ = branches_.forks();
+}
+
+// During a rollout the director runs other files than its head, but it has run that head.
+void ClusterAgent::update_staleness(Time now) {
+    const auto* head = history_.head(now);
+    if (head != nullptr && runs_head(now)) last_run_ = head->revision.id;
+    has_met_member_ |= std::ranges::any_of(members_.value, &cluster::MemberStatus::is_connected);
+    const bool is_unsure = replica_.is_clone() || (!has_met_member_ && !members_.value.empty());
+    const bool is_behind = head == nullptr || (head->revision.id != last_run_ && !members_.value.empty());
+    is_stale_.set(is_unsure || is_behind || std::ranges::any_of(branches_.forks(), &cluster::Fork::is_missing));
 }
 
 void ClusterAgent::update_history(Time now) {
     const auto sources = [&] {
-        const auto& set = replica_.shared();
-        return std::array{set.generation<cluster::Revision>(), set.generation<cluster::DueRevision>(),
-                          set.generation<cluster::Confirmation>(), history_.generation(),
+        return std::array{branches_.generation(), history_.generation(),
                           history_.entries().empty() ? 0 : history_.head(now)->revision.id};
     };
     if (history_read_.value == sources()) return;
-    history_.update(now, replica_.shared(), replica_.id());
+    branches_.update(now);
     replica_.set_configurations(history_.hashes());
     history_read_.replace(sources());
 }
@@ -113,6 +156,8 @@ void ClusterAgent::flush(Time now, bool has_rollout, Desired& desired, Effects& 
     for (auto& command : replica_.flush(now))
         out.emplace_back(std::move(command));
     members_.set(replica_.members());
+    report_forks(now, out);
+    update_staleness(now);
     ClusterSettings settings{.key = replica_.channel_key(), .link = replica_.link(), .removed = replica_.removed()};
     settings.link.clients = client_addresses_;
     settings.is_applying = has_rollout || is_writing(now);
@@ -174,22 +219,35 @@ bool ClusterAgent::is_writing(Time now) const {
     return writing_ || (!history_.is_written(now) && behind_.value.empty());
 }
 
+// True: it has begun a write. A key that cannot be written does not hold up the configuration.
+bool ClusterAgent::write_key(Time now, Effects& out) {
+    if (replica_.is_key_written()) {
+        key_failure_.set({});
+        write_key_again_.reset();
+    }
+    if (replica_.is_key_written() || write_key_again_ > now) return false;
+    out.emplace_back(WriteFiles{.key = replica_.key(), .key_file = files_.cluster.key_file});
+    writing_ = {.key = replica_.key(), .entry = {}};
+    return true;
+}
+
 ClusterAgent::Next ClusterAgent::follow_head(Time now, Effects& out) {
-    const bool is_written = history_.is_written(now) && replica_.is_key_written();
-    if (runs_head(now) && is_written) {
+    const bool is_done = runs_head(now) && history_.is_written(now);
+    if (is_done) {
         history_.propose(0);
         behind_.set({});
         follow_again_.reset();
     }
-    if (writing_) return Next::wait;
-    if ((runs_head(now) && is_written) || follow_again_ > now) return Next::any_reload;
+    if (writing_ || write_key(now, out)) return Next::wait;
+    if (is_done) return Next::any_reload;
     const auto* head = history_.head(now);
-    if (!replica_.is_key_written()) {
-        out.emplace_back(WriteFiles{.key = replica_.key(), .key_file = files_.cluster.key_file});
-        writing_ = {.key = replica_.key(), .entry = {}};
-    } else if (!runs_head(now)) {
+    const std::pair attempt{head->revision.id, runs_head(now)};
+    const bool is_retry = std::exchange(attempt_, attempt) == attempt && follow_again_.has_value();
+    if (!is_retry) follow_again_.reset();
+    if (follow_again_ > now) return Next::any_reload;
+    if (!runs_head(now)) {
         const auto& last = history_.entries().back();
-        if (last.has_lapsed(now) && last.files->hash == files_.bundle->hash && behind_.value.empty())
+        if (last.has_lapsed(now) && last.files->hash == files_.bundle->hash && !is_retry)
             out.emplace_back(Emit{
                 events::daemon_event(
                     ev::reload, Level::warning,
@@ -199,7 +257,10 @@ ClusterAgent::Next ClusterAgent::follow_head(Time now, Effects& out) {
         return Next::load_head;
     } else if (head->lapses() && history_.disk().proposed == 0) {
         history_.propose(head->files->hash);  // it has missed the rollout, and the files may lapse before a restart
-    } else if (is_history_stored(now)) {      // otherwise a restart would take the files for the operator's
+    } else if (head->lapses() && !store_failure().empty()) {
+        fall_behind(now, "cannot write unconfirmed files, because a restart would keep them: " + store_failure(), out);
+        return Next::any_reload;
+    } else if (is_history_stored(now)) {  // otherwise a restart would take the files for the operator's
         out.emplace_back(
             WriteFiles{head->files, known_texts(), replica_.key(), files_.cluster.key_file, head->revision.restricted});
         writing_ = {.key = {}, .entry = *head};
@@ -226,7 +287,13 @@ void ClusterAgent::on_written(Time now, const FilesWritten& written, Effects& ou
     replaced_ = written.notes;
     for (const auto& note : replaced_)
         out.emplace_back(Emit{events::daemon_event(ev::reload, Level::warning, note), now});
-    if (!written.error.empty()) {
+    if (!written.error.empty() && writing && !writing->entry) {
+        const auto why = "cannot " + written.error;
+        if (why != key_failure())
+            out.emplace_back(Emit{events::daemon_event(ev::reload_refused, Level::error, why + "; trying again"), now});
+        key_failure_.set(why);
+        write_key_again_ = now + kFollowAgain;
+    } else if (!written.error.empty()) {
         fall_behind(now, "cannot " + written.error, out);
     } else if (writing && writing->entry) {
         history_.on_written(*writing->entry);
@@ -242,7 +309,7 @@ void ClusterAgent::on_written(Time now, const FilesWritten& written, Effects& ou
 Deadline ClusterAgent::deadline() const {
     if (replica_.has_messages()) return kAtOnce;
     Deadline due;
-    for (const auto time : {replica_.deadline(), store_.retry, follow_again_})
+    for (const auto time : {replica_.deadline(), store_.retry, follow_again_, write_key_again_})
         due = earliest({due, if_after(last_step_, time)});
     for (const auto& entry : history_.entries())
         due = earliest({due, if_after(last_step_, entry.lapses())});
@@ -279,9 +346,16 @@ void ClusterAgent::describe(Readings& readings) const {
         const auto& revision = entry.revision;
         cluster.history.push_back({revision.number, wall(entry.applied), revision.user, revision.director,
                                    revision.summary, revision.is_local, &entry == head,
-                                   entry.lapses() ? wall(*entry.lapses()) : state::WallTime{}});
+                                   entry.lapses() ? wall(*entry.lapses()) : state::WallTime{},
+                                   parent_number(history_, entry)});
     }
     if (replica_.is_clone()) problems.push_back({state::Cause::clone});
+    for (const auto& fork : branches_.forks())
+        problems.push_back({state::Cause::config_fork, fork_text(fork), fork.member});
+    if (is_stale_.value)
+        readings.daemon.notes.emplace_back(
+            "this director does not preempt, because a member may have a newer configuration");
+    add_error(problems, state::Cause::config_behind, key_failure());
     const bool has_lost_key = files_.cluster.channel && !files_.key && replica_.key().empty();
     add_error(problems, state::Cause::config_behind, has_lost_key ? to_string(files_.key.error()) : behind_.value);
     if (settings_.value.is_applying) {  // the files follow in a moment

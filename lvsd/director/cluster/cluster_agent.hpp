@@ -4,6 +4,7 @@
 // head of the history and the cluster's key written to their files. Pure. Owner: the director.
 #pragma once
 
+#include "lvsd/cluster/branches.hpp"
 #include "lvsd/cluster/replica.hpp"
 #include "lvsd/director/part.hpp"
 #include "lvsd/director/status/snapshot.hpp"
@@ -40,15 +41,19 @@ public:
     [[nodiscard]] const cluster::Replica& replica() const { return replica_; }
     [[nodiscard]] cluster::History& history() { return history_; }
     [[nodiscard]] const cluster::History& history() const { return history_; }
+    [[nodiscard]] const cluster::Branches& branches() const { return branches_; }
     [[nodiscard]] const cluster::ClientAddresses& client_addresses() const { return *client_addresses_; }
     [[nodiscard]] const std::string& name_in(const model::Cluster& config) const {
         return config.name.empty() ? host_name_ : config.name;
     }
     [[nodiscard]] bool runs_head(Time now) const;
     [[nodiscard]] bool has_caught_up(Time now) const;  // with the other members, as far as it can
-    [[nodiscard]] bool is_writing(Time now) const;     // files, or it is about to
+    // A member has a newer configuration than the one in force, or may have one. The routers then do not preempt.
+    [[nodiscard]] const Versioned<bool>& is_stale() const { return is_stale_; }
+    [[nodiscard]] bool is_writing(Time now) const;  // files, or it is about to
     [[nodiscard]] bool is_history_stored(Time now) const;
     [[nodiscard]] const std::string& store_failure() const { return store_.failure.value; }  // empty: none
+    [[nodiscard]] const std::string& key_failure() const { return key_failure_.value; }      // empty: none
     [[nodiscard]] const std::string& why_behind() const { return behind_.value; }            // empty: it is not
     [[nodiscard]] const std::vector<std::string>& replaced() const { return replaced_; }  // the notes of the last write
     [[nodiscard]] std::vector<std::string> unknown_directors(const Files& files) const;   // sentences
@@ -58,7 +63,7 @@ public:
     void describe(Readings& readings) const override;
     [[nodiscard]] std::uint64_t generation() const override {
         return members_.generation + settings_.generation + history_read_.generation + behind_.generation +
-               store_.failure.generation;
+               store_.failure.generation + key_failure_.generation + is_stale_.generation;
     }
 
 private:
@@ -75,6 +80,9 @@ private:
         cluster::Owner owner{};
     };
     [[nodiscard]] std::vector<std::uint64_t> known_texts() const;
+    [[nodiscard]] bool write_key(Time now, Effects& out);
+    void update_staleness(Time now);
+    void report_forks(Time now, Effects& out);
 
     Files& files_;
     const std::string host_name_;
@@ -84,14 +92,20 @@ private:
     Versioned<ClusterSettings> settings_;
     std::shared_ptr<const cluster::ClientAddresses> client_addresses_;  // null until set_addresses()
     cluster::History history_;
-    Versioned<std::array<std::uint64_t, 5>> history_read_;  // the sources of the last update_history()
+    cluster::Branches branches_;
+    std::vector<cluster::Fork> reported_forks_;
+    bool has_met_member_ = false;       // since the start
+    cluster::RevisionId last_run_ = 0;  // the last head that was in force
+    Versioned<bool> is_stale_;
+    Versioned<std::array<std::uint64_t, 3>> history_read_;  // the sources of the last update_history()
     Store store_;
     Time last_step_{};
 
     std::optional<Writing> writing_;
     std::uint64_t files_written_ = 0;  // as in Desired
-    Versioned<std::string> behind_;
-    std::optional<Time> follow_again_;
+    Versioned<std::string> behind_, key_failure_;
+    std::optional<Time> follow_again_, write_key_again_;
+    std::pair<cluster::RevisionId, bool> attempt_{};  // the head that it follows, and whether that is in force
     std::vector<std::uint64_t> replaceable_;
     std::vector<std::string> replaced_;
 };

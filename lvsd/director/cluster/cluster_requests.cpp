@@ -229,14 +229,16 @@ std::optional<dbus::Answer> ClusterRequests::answer_to(Time, const AwaitKey& wha
     const auto absent = absent_names(replica_.members());
     if (replica_.key() == what.key && replica_.is_key_written() && (replica_.is_shared_everywhere() || is_late))
         return dbus::Answer{what.answer};
-    if (replica_.key() == what.key && !agent_.why_behind().empty())
-        return refuse(ErrorName::refused, what.done + agent_.why_behind());
+    if (replica_.key() == what.key && !agent_.key_failure().empty())
+        return refuse(ErrorName::refused, what.done + agent_.key_failure());
     if (replica_.key() != what.key && !absent.empty())
         return refuse(ErrorName::unreachable,
                       what.done + "the key changes only when " + absent + " is back, or is removed, too");
     if (!is_late) return std::nullopt;
     return refuse(ErrorName::refused,
-                  what.done + "the key has not changed: a member cannot store it, or another change came between");
+                  what.done +
+                      "the key has not changed yet. It changes once every member can store it, unless another change "
+                      "came between; see lvsctl status on each");
 }
 
 std::optional<dbus::Answer> ClusterRequests::answer_to(Time now, const AwaitJoin&, bool is_late) const {
@@ -252,8 +254,8 @@ std::optional<dbus::Answer> ClusterRequests::answer_to(Time now, const AwaitJoin
                       fmt::format("{}: {}; lvsd must run there with the key that lvsctl cluster init makes, "
                                   "and its firewall must accept this TCP port",
                                   to_string(via), failure));
-    if (has_key && !agent_.why_behind().empty())
-        return refuse(ErrorName::refused, "this director has the key, but " + agent_.why_behind());
+    const auto& why = agent_.key_failure().empty() ? agent_.why_behind() : agent_.key_failure();
+    if (has_key && !why.empty()) return refuse(ErrorName::refused, "this director has the key, but " + why);
     if (has_key && history_.head(now) != nullptr && agent_.runs_head(now) && history_.is_written(now) &&
         agent_.is_history_stored(now)) {
         json::array members;

@@ -28,6 +28,10 @@ bool is_end(const ServerOrder& order) {
     return action == ServerAction::enable || action == ServerAction::undrain || action == ServerAction::reset_weight;
 }
 
+Time expiry_of(Time added, const ServerOrder& order) {
+    return order.expires == Duration{} || is_end(order) ? Time::max() : added + order.expires;
+}
+
 // If a slot has several orders, the highest rank wins.
 auto rank_of(const ServerOrder& order) {
     constexpr std::array kActions{ServerAction::weight, ServerAction::drain, ServerAction::maintenance,
@@ -133,12 +137,11 @@ Additions add_servers(model::Config& config, std::vector<cluster::Item<AddedServ
 
 void ServerOrders::restore(engine::OverrideMap& overrides, std::set<std::uint64_t> passed_over) {
     passed_over_ = std::move(passed_over);
-    std::set<std::uint64_t> known;
     for (const auto& item : replica_.overrides().all<ServerOrder>())
-        known.insert(item.value.id);
+        added_.emplace(item.value.id, item.added);
     for (auto& [server, value] : overrides) {
-        if (value.admin && !known.contains(value.admin->order)) value.admin->order = 0;
-        if (value.weight && !known.contains(value.weight->order)) value.weight->order = 0;
+        if (value.admin && !added_.contains(value.admin->order)) value.admin->order = 0;
+        if (value.weight && !added_.contains(value.weight->order)) value.weight->order = 0;
     }
 }
 
@@ -167,6 +170,7 @@ void ServerOrders::set(Time now, const Slot& slot, const Order* order, std::uint
         const auto& value = order->value;
         const dbus::OverrideServer command{"", *action, value.weight, value.reason, value.timeout, value.expires};
         wanted = override_request(order->added, command).value_or(wanted);
+        added_[value.id] = order->added;
     }
     if (wanted.admin) wanted.admin->order = id;
     if (wanted.weight) wanted.weight->order = id;
@@ -204,17 +208,22 @@ void ServerOrders::erase_obsolete(Time now) {
         replaced.insert(item.value.replaces.begin(), item.value.replaces.end());
     expiry_.reset();
     ends_.clear();
+    expired_.clear();
     for (const auto& [id, added, order, blob] : all) {
-        const auto expires = order.expires == Duration{} || is_end(order) ? Time::max() : added + order.expires;
-        if (expires <= now || replaced.contains(order.id)) {
+        const auto expires = expiry_of(added, order);
+        if ((expires <= now && !replica_.overrides().is_estimated(id)) || replaced.contains(order.id)) {
             replica_.overrides().erase(id);
             continue;
         }
         kept.insert(order.id);
         if (is_end(order)) ends_.push_back(id);
-        if (expires < expiry_.value_or(Time::max())) expiry_ = expires;
+        if (expires <= now)
+            expired_.push_back(id);
+        else if (expires < expiry_.value_or(Time::max()))
+            expiry_ = expires;
     }
     std::erase_if(passed_over_, [&kept](std::uint64_t id) { return !kept.contains(id); });
+    std::erase_if(added_, [&kept](const auto& each) { return !kept.contains(each.first); });
 }
 
 std::vector<events::Event> ServerOrders::update(Time now) {
@@ -226,7 +235,7 @@ std::vector<events::Event> ServerOrders::update(Time now) {
         const auto all = placed();
         std::map<Slot, const Order*> wanted;
         for (const auto& [slot, order] : all)
-            if (!passed_over_.contains(order.value.id))
+            if (!passed_over_.contains(order.value.id) && expiry_of(order.added, order.value) > now)
                 if (auto& best = wanted[slot]; best == nullptr || rank_of(best->value) < rank_of(order.value))
                     best = &order;
         const auto present = in_engine();
@@ -235,19 +244,28 @@ std::vector<events::Event> ServerOrders::update(Time now) {
         for (const auto& [slot, order] : wanted) {
             const auto found = present.find(slot);
             const bool ends = order == nullptr || is_end(order->value);
-            if (found == present.end() ? ends : !ends && found->second == order->value.id) continue;
+            if (found == present.end() && ends) continue;
+            if (found != present.end() && !ends && found->second == order->value.id) {
+                const bool has_timer = order->value.expires != Duration{} || order->value.timeout != Duration{};
+                if (has_timer && added_[order->value.id] != order->added) set(now, slot, order, order->value.id);
+                continue;
+            }
             set(now, slot, order, ends ? 0 : order->value.id);
             out.push_back(order != nullptr ? override_event(slot.first, order->value.action, order->value.reason)
                                            : override_event(slot.first, slot.second ? "reset-weight" : "enable", ""));
             if (order != nullptr) out.back().details.emplace_back("director", order->value.director);
         }
     }
-    if (!ends_.empty() && std::ranges::all_of(replica_.members(), &cluster::MemberStatus::is_connected))
-        std::erase_if(ends_, [&](cluster::ItemId id) {
-            const bool is_over = replica_.is_stored_by_all(cluster::Topic::overrides, id);
-            if (is_over) items.erase(id);
-            return is_over;
-        });
+    if (ends_.empty() && expired_.empty()) return out;
+    if (!replica_.is_settled() || !std::ranges::all_of(replica_.members(), &cluster::MemberStatus::is_connected))
+        return out;
+    for (const auto id : std::exchange(expired_, {}))
+        items.erase(id);
+    std::erase_if(ends_, [&](cluster::ItemId id) {
+        const bool is_over = replica_.is_stored_by_all(cluster::Topic::overrides, id);
+        if (is_over) items.erase(id);
+        return is_over;
+    });
     return out;
 }
 
@@ -276,10 +294,14 @@ void ServerOrders::after_configure() {
         const auto target = targets.find(order.id);
         if (!followed_.contains(order.id) || (target != targets.end() && is_same_server(order.target, target->second)))
             continue;
+        const bool is_estimated = items.is_estimated(id);
+        // Its copy would replace the ages that the other members know.
+        if (is_estimated && order.expires != Duration{} && replica_.connected().empty() && !replica_.members().empty())
+            continue;
         items.erase(id);
         if (target == targets.end()) continue;  // the engine has ended it
         order.former = std::exchange(order.target, target->second);
-        items.add(added, order);
+        items.add(added, order, nullptr, is_estimated);
     }
     followed_.clear();
     read_.reset();

@@ -7,6 +7,8 @@
 // its director knows for the slot. If two directors give orders without hearing each other, the one that takes more
 // traffic from the server wins. So no drain is lost. A local override stays until the next order for its slot.
 //
+// An order whose age is estimated expires only on this director, until all members have sent their ages.
+//
 // Pure. Owner: the director.
 #pragma once
 
@@ -97,7 +99,9 @@ private:
     std::set<std::uint64_t> passed_over_;
     std::set<std::uint64_t> followed_;   // during a configure(): the orders that name their servers as the engine does
     std::vector<cluster::ItemId> ends_;  // orders that end an override; they go once every member has them
-    std::optional<std::uint64_t> read_;  // the generation of the orders at the last update; absent: update again
+    std::vector<cluster::ItemId> expired_;  // by an estimated age
+    std::map<std::uint64_t, Time> added_;   // by order: the time from which the engine counts
+    std::optional<std::uint64_t> read_;     // the generation of the orders at the last update; absent: update again
     std::optional<Time> expiry_;
 };
 

@@ -47,7 +47,8 @@ struct Reload {
     std::uint32_t number = 0;            // as in dbus::Rollback
     Audience reader = Audience::admins;  // the caller; no check runs for one who is no admin
     Role role = Role::alone;
-    cluster::Blob files{};  // null: those on the disk
+    cluster::Blob files{};    // null: those on the disk
+    cluster::Lineage base{};  // as in cluster::Prepare
     Participation part{};
     Stage stage = Stage::waiting;
     std::optional<ConfigLoaded> candidate{};

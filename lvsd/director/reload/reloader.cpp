@@ -16,7 +16,7 @@ constexpr Duration kMemberWait = std::chrono::seconds(2);
 }  // namespace
 
 void Reloader::start(Time now, ConfigLoaded loaded) {
-    Reload first{.id = std::nullopt, .command = {}, .candidate = std::move(loaded)};
+    Reload first{.id = std::nullopt, .command = {.is_reload = true}, .candidate = std::move(loaded)};
     const auto* summary =
         cluster_.history().entries().empty() ? "first start" : "the files have changed before a start";
     cluster_.history().record_start(now, rollouts_.revision_of(first, summary), first.candidate->files.bundle);
@@ -48,7 +48,7 @@ void Reloader::queue(RequestId id, const dbus::Rollback& command) {
 
 void Reloader::on_signal() {
     if (desired_.is_ending()) return;
-    dbus::Apply command;
+    dbus::Apply command{.is_reload = true};
     command.rollout.scope = dbus::Scope::local;
     queue_reload({.id = std::nullopt, .command = command});
 }
@@ -213,11 +213,10 @@ bool Reloader::decide(Time now, Reload& reload) {
         rollouts_.reply(reload, plan_answer(reload.plan, reload.candidate->loaded.warnings, reload.reader));
         return true;
     }
-    std::string why;
-    if (reload.plan.needs_force() && !reload.command.force)
+    auto why = rollouts_.lost_update(now, reload);
+    if (why.empty() && reload.plan.needs_force() && !reload.command.force)
         why = reload.plan.guard + "; to do it anyway: lvsctl apply --force";
-    else if (reload.part.revision != 0)
-        why = rollouts_.objection_to(reload);
+    if (why.empty() && reload.part.revision != 0) why = rollouts_.objection_to(reload);
     if (!why.empty()) {
         refuse_reload(now, reload, {config::public_error(reload.command.path, why)}, refuse(ErrorName::guarded, why));
         return true;
@@ -262,8 +261,7 @@ void Reloader::apply(Time now, Reload& reload) {
     for (const auto& change : reload.plan.settings)
         if (change.needs_restart) out_.add(LogWarning{{reload.command.path, 0, 0, to_string(change)}});
     const auto changes = reload.changes_text(config_);
-    if (reload.role == Reload::Role::alone)
-        cluster_.history().record(now, rollouts_.revision_of(reload, changes), reload.candidate->files.bundle);
+    if (reload.role == Reload::Role::alone) rollouts_.record(now, reload, changes);
     commit(now, reload);
     out_.emit(now, events::daemon_event(ev::reload, Level::notice, "configuration reloaded",
                                         {{"generation", fmt::format("{}", config_.reloads())},

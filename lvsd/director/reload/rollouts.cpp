@@ -47,7 +47,38 @@ cluster::Revision Rollouts::revision_of(const Reload& reload, std::string summar
         .summary = std::move(summary),
         .confirm_within = reload.command.rollout.confirm_within,
         .texts = reload.candidate->files.texts,
-        .restricted = std::move(restricted)};
+        .restricted = std::move(restricted),
+        .is_reload = reload.command.is_reload && reload.next(config_).cluster.name.empty()};
+}
+
+// A newer head may have arrived since lost_update(). The director then loads it next.
+void Rollouts::record(Time now, const Reload& reload, std::string summary) {
+    const auto& files = reload.candidate->files.bundle;
+    if (!reload.command.force && cluster_.history().is_outdated(now, files)) return;
+    auto revision = revision_of(reload, std::move(summary));
+    if (reload.command.force) revision.lineage = cluster_.branches().merged_heads(now);
+    cluster_.history().record(now, std::move(revision), files);
+}
+
+std::string Rollouts::lost_update(Time now, const Reload& reload) const {
+    const auto& files = reload.candidate->files.bundle;
+    const auto* head = cluster_.history().head(now);
+    if (head == nullptr || head->files->hash == files->hash) return {};
+    const auto& revision = head->revision;
+    if (reload.role == Reload::Role::alone) {
+        if (reload.command.force || !cluster_.history().is_outdated(now, files)) return {};
+        return fmt::format(
+            "these files are older than configuration {}, which lvsd has not written yet; see lvsctl status. To go "
+            "back "
+            "to them: lvsctl apply --local --force",
+            revision.number);
+    }
+    if (reload.base.empty() || cluster::contains(reload.base, revision.lineage)) return {};
+    return fmt::format(
+        "these files do not descend from configuration {} on {} ({}), and would undo it. Make the change there, or "
+        "merge "
+        "the files and run lvsctl apply --force; --local changes only one director",
+        revision.number, cluster_.replica().name(), revision.summary);
 }
 
 // ---- before a reload reads its files ----------------------------------------------------------------------
@@ -72,6 +103,12 @@ bool Rollouts::choose_files(Time now, Reload& reload) {
             reload.command.rollout.scope = Scope::local;
     }
     if (cluster_.replica().members().empty()) reload.command.rollout.scope = Scope::local;
+    if (command.rollout.scope != Scope::local) {
+        if (reload.purpose == Reload::Purpose::rollback)
+            reload.base = cluster_.history().head(now)->revision.lineage;
+        else if (!command.force)
+            reload.base = cluster_.history().base(now);
+    }
     if (command.rollout.scope != Scope::local || reload.files || command.rollout.confirm_within != Duration{})
         reload.role = Reload::Role::coordinator;
     return true;
@@ -102,10 +139,13 @@ bool Rollouts::begin(Time now, Reload& reload) {
         revision_of(reload, reload.purpose == Reload::Purpose::rollback ? fmt::format("rollback to {}", reload.number)
                                                                         : reload.changes_text(config_));
     revision.is_local = members.empty();
+    if (command.force && reload.purpose == Reload::Purpose::apply)
+        revision.lineage = cluster_.branches().merged_heads(now);
     tls_.offer(now, reload.candidate->files.certificates);
     reload.part = {cluster_.replica().id(), cluster_.replica().epoch(cluster_.replica().id()), revision.id,
                    now + kLongestRollout};
-    cluster::Prepare prepare{std::move(revision), reload.candidate->files.bundle, command.force, config_.files().texts};
+    cluster::Prepare prepare{std::move(revision), reload.candidate->files.bundle, command.force, config_.files().texts,
+                             reload.base};
     rollouts_.push_back({cluster::Rollout(now, cluster_.replica(), std::move(prepare), members), *reload.id});
     reload.id.reset();
     return true;
@@ -163,6 +203,7 @@ Reload Rollouts::reload_for(Time now, cluster::DirectorId from, cluster::Prepare
                   .command = {.force = prepare.force},
                   .role = Reload::Role::participant,
                   .files = prepare.files,
+                  .base = std::move(prepare.base),
                   .part = {from, cluster_.replica().epoch(from), prepare.revision.id, now + kLongestRollout,
                            std::move(prepare.former)}};
     reload.command.rollout.confirm_within = prepare.revision.confirm_within;
@@ -183,7 +224,11 @@ std::string Rollouts::objection_to(const Reload& reload) const {
     const auto& disk = reload.candidate->disk;
     const auto& next = reload.next(config_).cluster;
     const auto& name = next.name;
-    if (!disk.error.empty()) return "cannot " + disk.error + "; `systemctl reload lvsd` writes no file";
+    const bool may_lapse = reload.command.rollout.confirm_within != Duration{};
+    const bool may_write_later = reload.command.force || (may_lapse && reload.role == Reload::Role::participant);
+    if (!disk.error.empty() && !may_write_later)
+        return "cannot " + disk.error +
+               "; with --force lvsd writes the files later, and `systemctl reload lvsd` writes no file";
     if (reload.role == Reload::Role::participant && !name.empty() && name != cluster_.replica().name())
         return fmt::format("`name` of [cluster] is \"{}\", but all directors get this file; remove that line", name);
     const bool has_others = reload.command.rollout.scope != Scope::local;
@@ -211,7 +256,8 @@ std::string Rollouts::objection_to(const Reload& reload) const {
 // The state directory must first know that the files may be on the disk without being committed.
 bool Rollouts::accept(Time now, Reload& reload) {
     if (!cluster_.is_history_stored(now)) return false;
-    if (reload.command.rollout.confirm_within != Duration{} && !cluster_.store_failure().empty()) {
+    if (reload.role == Reload::Role::coordinator && reload.command.rollout.confirm_within != Duration{} &&
+        !cluster_.store_failure().empty()) {
         reply(reload,
               refuse(ErrorName::not_ready, cluster_.store_failure() + ", so --confirm would not outlive a restart"));
         return true;
@@ -222,13 +268,19 @@ bool Rollouts::accept(Time now, Reload& reload) {
                        .has_it = head != nullptr && head->files->hash == reload.candidate->files.bundle->hash &&
                                  !head->lapses() && !reload.candidate->disk.differs &&
                                  reload.command.rollout.confirm_within == Duration{},
-                       .changes = !reload.plan.empty()};
+                       .changes = !reload.plan.empty(),
+                       .lineage = head != nullptr ? head->revision.lineage : cluster::Lineage(),
+                       .cannot_write = !reload.candidate->disk.error.empty()};
     for (const auto& router : engine_.config().routers)
         vote.masters += engine_.is_master(router.name, Family::ipv4) || engine_.is_master(router.name, Family::ipv6);
     if (reload.role == Reload::Role::coordinator)
         vote.notes = cluster_.unknown_directors(reload.candidate->files);
     else
         vote.notes = engine::warnings(reload.plan);
+    if (vote.cannot_write) vote.notes.push_back("cannot " + reload.candidate->disk.error);
+    if (reload.purpose == Reload::Purpose::rollback && reload.command.rollout.scope == Scope::local &&
+        !cluster_.replica().members().empty())
+        vote.notes.emplace_back("only this director has gone back; lvsctl apply gives its files to the others");
     for (const auto& path : reload.candidate->disk.edited)
         vote.notes.push_back(path +
                              " was edited by hand, and is replaced; `replaced` in the state directory has a copy");

@@ -21,6 +21,9 @@ public:
     // Answers the caller. In a rollout the answer is this director's vote.
     void reply(const Reload& reload, dbus::Answer answer);
     [[nodiscard]] cluster::Revision revision_of(const Reload& reload, std::string summary);
+    void record(Time now, const Reload& reload, std::string summary);  // a reload that is no rollout
+    // Why the files would undo a configuration that they do not descend from. Empty: they would not, or they may.
+    [[nodiscard]] std::string lost_update(Time now, const Reload& reload) const;
 
     // Before a reload reads its files.
     [[nodiscard]] bool choose_files(Time now, Reload& reload);  // and its role; false: it is refused

@@ -2,6 +2,7 @@
 //
 // The parsers of lvsd/cluster. The input is in turn a message of a member, whose items a director then uses, a datagram of
 // lvsd-link, a journal, a bundle, and the index of the store.
+#include "lvsd/cluster/branches.hpp"
 #include "lvsd/cluster/io/link_wire.hpp"
 #include "lvsd/cluster/store.hpp"
 #include "lvsd/director/cluster/server_orders.hpp"
@@ -22,7 +23,8 @@ void receive(const std::string& bytes) {
     replica.on_event(kNow, Received{2, bytes});
     replica.update(kNow);
     History history;
-    history.update(kNow, replica.shared(), replica.id());
+    history.record(kNow, {.id = 1}, make_blob("files"));
+    Branches(kNow, replica, history).update(kNow);
     engine::Engine engine;
     engine::Changes changes;
     model::Config config;

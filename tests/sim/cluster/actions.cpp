@@ -73,6 +73,7 @@ std::vector<Action> history_of(std::uint64_t seed) {
     if (has_link(seed) && random.chance(50))
         kinds.insert(kinds.end(), {Kind::server_fails, Kind::server_fails, Kind::power_loss});  // for choices
     if (has_key(seed)) kinds.insert(kinds.end(), {Kind::server_command, Kind::server_command, Kind::partition});
+    if (has_snapshots(seed)) kinds.insert(kinds.end(), {Kind::power_loss, Kind::power_loss, Kind::rollback});
     const auto percent = pick(random, std::array{15, 30, 50});
     for (std::uint8_t kind = 0; kind < static_cast<std::uint8_t>(Kind::count); ++kind)
         if (random.chance(percent)) kinds.push_back(Kind{kind});
@@ -95,6 +96,7 @@ void World::play(const std::vector<Action>& actions) {
     wait(10s);
     if (is_replicated && hosts.front().key.empty()) make_cluster();
     for (const auto& action : actions) {
+        if (has_snapshots_) age_machines();
         act(action);
         disturb_etcd();
         wait(action.pause);
@@ -172,6 +174,7 @@ cluster::Blob World::edited_files(Random& random, Edit wanted) {
 
 void World::write_files(Random& random, Edit wanted) {
     const auto files = wanted == Edit::none ? valid_ : edited_files(random, wanted);
+    allow_return(files);
     for (auto& host : hosts) {
         host.files = files;
         host.before_edit.reset();
@@ -211,6 +214,7 @@ void World::act(const Action& action) {
         end(host);
     }
     if (kind == Kind::power_loss) lose_power(host);
+    if (kind == Kind::power_loss && has_snapshots_) replace_disk(host, random);
     if (const bool is_for_all = random.chance(is_replicated ? 15 : 50); kind == Kind::server_command)
         for (auto& each : hosts)
             if (each.daemon && (is_for_all || &each == &host)) command_server(each, random);
@@ -331,7 +335,8 @@ bool World::takes_connections(const Host& host, const ipvs::ServiceKey& key, con
 
 void World::lose_power(Host& host) {
     ++host.boots;
-    if (is_replicated && delays_.chance(30)) host.clock_error = std::chrono::hours(delays_.between(-48, 48));
+    if (is_replicated && !has_snapshots_ && delays_.chance(30))
+        host.clock_error = std::chrono::hours(delays_.between(-48, 48));
     cut_wires(host, true);
     host.table.clear();
     host.connections.clear();
@@ -453,6 +458,8 @@ void World::heal() {
     wait(uses_rollouts ? 90s : 45s);
     for (auto& host : hosts)
         if (!host.daemon || !host.daemon->desired().is_ready()) fail(host, "lvsd does not become ready");
+    join_clones();
+    if (uses_rollouts) resolve_forks();
     check_agreement();
     write_files(delays_, Edit::none);
     for (auto& host : hosts) {

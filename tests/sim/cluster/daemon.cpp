@@ -42,10 +42,11 @@ Daemon::Daemon(World& world, Host& host)
         .former = recover(copies, machine()),
         .has_warden = host.warden.has_value(),
         .resumes = host.warden && !host.routers.empty(),
-        .id = host.number + 1,
+        .id = host.id(),
         .name = fmt::format("d{}", host.number),
         .seed = fmt::format("start {} of d{} at {}", host.starts, host.number, world.now.time_since_epoch().count()),
-        .store = std::move(store)};
+        .store = std::move(store),
+        .machine = host.id()};
     started_ = world.now;
     resumes_ = start.resumes;
     for (const auto& [name, elections] : identities_of(start.config.loaded.config->routers))

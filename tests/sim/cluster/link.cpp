@@ -24,7 +24,7 @@ void Daemon::configure_link() {
                          .members = desired().cluster.value.members,
                          .networks = networks});
     channel_->set_digest(digest);
-    report_.id = host_.number + 1;
+    report_.id = host_.id();
     report_.name = fmt::format("d{}", host_.number);
     report_.config = desired().cluster.value.is_applying ? 0 : digest->hash();
 }

@@ -51,24 +51,27 @@ std::vector<cluster::Item<director::AddedServer>> added_servers(const Host& host
 // ---- commands ---------------------------------------------------------------------------------------------
 
 void World::make_cluster() {
-    for (auto& host : hosts) {
-        if (host.number == 0) continue;
-        const dbus::ClusterInit init{to_string(address_of(hosts.front()))};
-        hosts.front().daemon->command(init, [this, &host, init](const dbus::Answer& answer) {
-            const dbus::ClusterJoin join{init.address,
-                                         std::string(boost::json::parse(answer.text).at("token").as_string())};
-            host.daemon->command(join, [this, &host](const dbus::Answer& joined) {
-                if (joined.error) fail(host, "the join fails: " + joined.error_text);
-            });
+    for (auto& host : hosts)
+        if (host.number != 0) join(host, hosts.front(), false);
+}
+
+void World::join(Host& host, Host& sponsor, bool force) {
+    const dbus::ClusterInit init{to_string(address_of(sponsor))};
+    sponsor.daemon->command(init, [this, &host, init, force](const dbus::Answer& answer) {
+        const std::string token(boost::json::parse(answer.text).at("token").as_string());
+        host.daemon->command(dbus::ClusterJoin{init.address, token, force}, [this, &host](const dbus::Answer& joined) {
+            if (joined.error) fail(host, "the join fails: " + joined.error_text);
         });
-        wait(5s);
-    }
+    });
+    wait(5s);
 }
 
 // The operator edits lvsd's own file, or names another.
 void World::apply_everywhere(Host& host, Random& random, Edit wanted) {
     const auto files = edited_files(random, wanted);
     const bool is_in_place = random.chance(40) && !host.before_edit && host.daemon->is_idle();
+    // Without members lvsd would write no file, and go back at its next start.
+    if (has_snapshots_ && !is_in_place && host.daemon->desired().cluster.value.members.empty()) return;
     dbus::Apply command{is_in_place ? "" : files->text, random.chance(80)};
     command.rollout.scope = random.chance(30) ? Scope::partial : Scope::cluster;
     if (random.chance(25)) command.rollout.confirm_within = random.chance(50) ? 3s : 20s;
@@ -88,6 +91,7 @@ void World::apply_everywhere(Host& host, Random& random, Edit wanted) {
         }
         if (is_in_place) host.before_edit.reset();
         const auto whole = boost::json::parse(answer.text);
+        if (has_snapshots_ && !whole.as_object().contains("directors")) return;  // it knows no member
         if (!is_alone || last_apply_ != files->hash || command.rollout.confirm_within != Duration{} || had_partition_)
             return;
         for (const auto& each : whole.at("directors").as_array())
@@ -119,6 +123,7 @@ void World::before_start(Host& host, const cluster::Store& store) {
 }
 
 void World::command_cluster(Action::Kind kind, Host& host, Random& random) {
+    if (kind == Action::Kind::rekey && has_snapshots_) return;  // it would lock a restored director out
     if (kind == Action::Kind::rekey) return host.daemon->command(dbus::ClusterRekey{});
     if (kind == Action::Kind::added_server) {
         const auto& services = host.daemon->desired().config->services;
@@ -136,7 +141,7 @@ void World::command_cluster(Action::Kind kind, Host& host, Random& random) {
     served_.clear();
     last_apply_ = 0;
     ++open_applies_;
-    dbus::Command command = dbus::Rollback{.rollout = {.scope = Scope::partial}};
+    dbus::Command command = dbus::Rollback{.rollout = {.scope = Scope::partial, .user = "rollback"}};
     if (kind == Action::Kind::confirm) command = dbus::Confirm{};
     host.daemon->command(command, [this](const dbus::Answer&) { --open_applies_; });
 }
@@ -162,6 +167,7 @@ void World::order_everywhere(Host& host, const ServerName& name, dbus::OverrideS
     if (command.is_local) has_local_overrides_ = true;
     if (!takes_out || command.expires != Duration{} || has_local_overrides_ || !host.daemon->is_idle())
         return host.daemon->command(std::move(command));
+    if (has_snapshots_ && host.number == 0) command.expires = 3h;  // after the end of the history
     host.daemon->command(
         std::move(command), [this, name, given = now, count = order_count_](const dbus::Answer& answer) {
             if (!answer.error && count == order_count_ && boost::json::parse(answer.text).at("stored") == true)

@@ -101,6 +101,7 @@ void World::on_partition() {
 cluster::Blob World::add_files(config::Loaded loaded) {
     auto out = cluster::make_blob(fmt::format("files {}", files_.size()));
     files_.emplace(out->hash, std::move(loaded));
+    serials_.emplace(out->hash, files_.size());
     return out;
 }
 
@@ -149,6 +150,7 @@ cluster::Store Daemon::read_store() const {
 
 // While a write runs, only the newest one waits.
 void Daemon::write_store(const director::Versioned<cluster::Store>& store) {
+    if (world_.is_replicated) world_.check_history(host_, store.value);
     if (is_storing_) return;
     is_storing_ = true;
     after(world_.delay(host_.disk == Host::Disk::slow ? 6s : 20ms),

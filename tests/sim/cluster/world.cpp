@@ -38,6 +38,7 @@ World::World(std::uint64_t seed, bool transcribes) : with_transcript(transcribes
     former_ = config_ = *files_.at(valid_->hash).config;
     hosts.resize(delays_.chance(20) ? 3 : 2);
     is_replicated = has_key(seed);
+    has_snapshots_ = has_snapshots(seed);
     uses_rollouts = is_replicated && delays_.chance(60);
     is_slow_link_ = is_replicated && delays_.chance(30);
     const bool has_copied_key = is_replicated && delays_.chance(50);
@@ -74,7 +75,10 @@ void World::fail(const Host& host, const std::string& what) const {
 
 void World::start(Host& host) {
     if (host.daemon || is_over) return;
-    if (!files_.at(host.files->hash).config && !host.before_edit) host.files = valid_;
+    if (!files_.at(host.files->hash).config && !host.before_edit) {
+        host.files = valid_;
+        allow_return(valid_);
+    }
     ++host.starts;
     if (host.warden) host.warden->lease.on_successor(now);
     if (!host.warden) {  // only a warden passes the memory on
@@ -124,6 +128,7 @@ void World::change_table(Host& host, const ipvs::Command& command) {
 // ---- virtual routers --------------------------------------------------------------------------------------
 
 void World::reconcile_routers(Host& host, const director::DesiredRouters& desired) {
+    check_preemption(host, desired);
     std::map<model::Election, const model::VirtualRouter*> wanted;
     const auto identities = identities_of(desired.config.routers);
     for (std::size_t i = 0; i < identities.size(); ++i)

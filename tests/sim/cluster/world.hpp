@@ -10,7 +10,7 @@
 // have a key, and so the replication link (replication.cpp).
 //
 // actions.cpp and edits.cpp make the history. invariants.cpp and choices.cpp say what must hold, and twin.cpp that a restart
-// is invisible. members.cpp has the actions and the rules of a cluster with a key.
+// is invisible. members.cpp has the actions and the rules of a cluster with a key, and snapshots.cpp those of replaced disks.
 #pragma once
 
 #include <fmt/format.h>
@@ -89,6 +89,9 @@ struct Action {
 }
 [[nodiscard]] inline bool has_key(std::uint64_t seed) {
     return seed % 8 == 5;
+}
+[[nodiscard]] inline bool has_snapshots(std::uint64_t seed) {
+    return seed % 16 == 13;
 }
 
 // edits.cpp
@@ -184,6 +187,21 @@ struct Host {
     Duration clock_error{};                     // the wall clock is wrong by this
     std::optional<std::string> handoff, spare;  // the spare copy is in memory
     enum class Disk : std::uint8_t { works, full, slow } disk = Disk::works;
+
+    // snapshots.cpp. Files have their numbers in World::serials_.
+    struct Image {
+        cluster::Blob files;
+        std::optional<cluster::StoreFiles> store;
+        std::optional<std::string> handoff;
+        std::set<std::size_t> past;
+    };
+    std::optional<Image> snapshot;
+    std::uint64_t installations = 0;
+    bool is_clone = false;
+    std::set<std::size_t> past;        // this disk has had them as `firm`
+    std::size_t firm = 0, newest = 0;  // in its history: the head if nobody confirms, and the highest so far
+    Time firm_since{};
+    [[nodiscard]] cluster::DirectorId id() const { return number + 1 + 10 * installations; }
 
     // The memory of the invariants.
     std::map<ServerName, std::optional<engine::Admin>> overrides;  // as the operator has ordered them
@@ -421,6 +439,10 @@ public:
     void check_returned(Host& host, Time started);
     void check_written(Host& host, const cluster::Blob& files);
 
+    // snapshots.cpp
+    void check_history(Host& host, const cluster::Store& store);
+    void check_preemption(Host& host, const director::DesiredRouters& routers);
+
     // proxy.cpp
     void check_listeners(Host& host);
     void check_requests(Host& host, const state::Snapshot& status);
@@ -516,6 +538,7 @@ private:
 
     // members.cpp
     void make_cluster();
+    void join(Host& host, Host& sponsor, bool force);
     void apply_everywhere(Host& host, Random& random, Edit wanted);
     void interrupt(Random random);
     static void undo_edit(Host& host);
@@ -524,6 +547,20 @@ private:
     void forget_overrides(const std::function<bool(const ServerName&)>& fits);
     void check_agreement();
     void check_same_overrides();
+
+    // snapshots.cpp
+    void age_machines();
+    void replace_disk(Host& host, Random& random);
+    void join_clones();
+    void note_revision(const Host& host, const cluster::History::Entry& entry);
+    void resolve_forks();
+    void allow_return(const cluster::Blob& files);  // an operator asks for them
+    [[nodiscard]] bool is_ancestor(std::size_t files, const Host& host);
+    std::map<std::uint64_t, std::size_t> serials_;  // by the hash of files: from 1, in the order of their making
+    std::map<std::size_t, std::size_t> returns_;    // a director may return to these files from all up to those
+    std::set<cluster::RevisionId> revisions_;
+    std::size_t last_firm_ = 1;  // the files of the last new revision
+    bool has_snapshots_ = false, may_fork_ = false;
 
     Random delays_;
     std::multimap<Time, std::function<void()>> queue_;

@@ -102,6 +102,8 @@ TEST(Stable, ItemsOfTheReplicatedSets) {
     expect_stable_item(some_revision());
     expect_stable_item(cluster::DueRevision{1, 2});
     expect_stable_item(cluster::Confirmation{1});
+    expect_stable_item(cluster::BranchEntry{1, "lb-a", {.id = 2, .lineage = {{3, 4, true}}, .is_reload = true}});
+    expect_stable_item(cluster::OwnFiles{"lb-a", "lb-b"});
     expect_stable_item(SharedFile{"path", 1, "lb-a", 2, info, true});
     expect_stable_item(TicketKey{"secret", 1, true});
     expect_stable_item(AcmeAccount{"directory", "key"});
@@ -188,7 +190,9 @@ TEST(Stable, TheHandoff) {
     handoff.proxies = {{13, 14}};
     handoff.hosts[{"host", Family::ipv4}] = {{kEnd.address}};
     handoff.hosts[{"_http._tcp.example", Family::ipv4, true}] = {{kEnd.address, 15, 16, 17, "host"}};
-    const auto read = parse_handoff(recorded("handoff", print_handoff(handoff, machine)), machine);
+    auto read = parse_handoff(recorded("handoff", print_handoff(handoff, machine)), machine);
+    // The same orders have other bytes once a field is added.
+    read.handoff.orders = cluster::encode(cluster::decode<cluster::SetState>(read.handoff.orders).value());
     EXPECT_EQ(read.damage, "");
     EXPECT_TRUE(read.handoff == handoff);
 }

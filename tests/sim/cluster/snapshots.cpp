@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Machines that return from a snapshot, as a new installation or as a clone, and clocks that jump. The rules: no director
+// goes back to an ancestor unless an operator asks for that, a director that is behind does not preempt, and directors
+// that do not agree in the end have an alert. The rules know nothing of lineages, only the order in which files were made.
+#include <algorithm>
+
+#include "tests/sim/cluster/world.hpp"
+
+namespace lvs::sim {
+namespace {
+
+Host::Image image_of(const Host& host) {
+    return {host.before_edit ? host.before_edit->first : host.files, host.store, host.handoff, host.past};
+}
+
+// A new installation that has not met a member applies only for itself, which needs the same cure.
+bool has_fork(const Host& host) {
+    const auto status = host.daemon->status();
+    const auto current = std::ranges::find(status.cluster.history, true, &state::Revision::is_current);
+    if (host.installations != 0 && current->is_local && current->number > 1) return true;
+    return std::ranges::count(status.daemon.alerts, state::AlertKind::config_fork, &state::Alert::kind) != 0;
+}
+
+}  // namespace
+
+// ---- actions ----------------------------------------------------------------------------------------------
+
+// The clock of d0 stays right, so an override that d0 has given must not expire early.
+void World::age_machines() {
+    for (auto& host : hosts) {
+        if (!host.is_clone && (!host.snapshot || delays_.chance(8))) host.snapshot = image_of(host);
+        if (host.number != 0 && delays_.chance(8)) host.clock_error = std::chrono::hours(delays_.between(-48, 48));
+    }
+}
+
+// The machine is off. It keeps the key.
+void World::replace_disk(Host& host, Random& random) {
+    if (random.chance(35) || !host.snapshot || host.is_clone) return;
+    const auto& other = hosts.at((host.number + 1) % hosts.size());
+    auto image = *host.snapshot;
+    if (random.chance(60)) {
+        say(&host, "returns from a snapshot with " + image.files->text);
+    } else if (random.chance(25) && other.installations == 0 && std::ranges::none_of(hosts, &Host::is_clone)) {
+        say(&host, fmt::format("is a clone of d{}", other.number));
+        image = image_of(other);
+        host.is_clone = true;
+    } else {
+        say(&host, "is installed anew with " + image.files->text);
+        image = {image.files, {}, {}, {}};
+        host.snapshot = image;
+        ++host.installations;
+    }
+    host.files = image.files;
+    host.store = image.store;
+    host.handoff = image.handoff;
+    host.past = image.past;
+    host.firm = host.newest = 0;
+    host.before_edit.reset();
+    host.may_have_lost_state = true;
+    host.holds.clear();
+    served_.clear();
+    forget_overrides([](const ServerName&) { return true; });
+}
+
+void World::join_clones() {
+    for (auto& host : hosts) {
+        if (!host.is_clone) continue;
+        if (host.daemon->status().cluster.replicates) fail(host, "a clone talks to the members");
+        host.is_clone = false;
+        host.past.clear();
+        forget_overrides([](const ServerName&) { return true; });
+        auto& sponsor = hosts.at((host.number + 1) % hosts.size());
+        join(host, sponsor, true);
+        wait(20s);
+    }
+}
+
+// As the alert advises.
+void World::resolve_forks() {
+    const auto forked = std::ranges::find_if(hosts, has_fork);
+    if (forked == hosts.end()) return;
+    if (!may_fork_) fail(*forked, "it has a fork, although each revision was made from the one before");
+    const auto files = forked->daemon->desired().files->bundle;
+    other_files[files->text] = files;
+    allow_return(files);
+    say(&*forked, "resolves the fork");
+    forked->daemon->command(dbus::Apply{files->text, true});
+    wait(25s);
+}
+
+// ---- rules ------------------------------------------------------------------------------------------------
+
+void World::allow_return(const cluster::Blob& files) {
+    returns_[serials_.at(files->hash)] = files_.size();
+}
+
+bool World::is_ancestor(std::size_t files, const Host& host) {
+    return files < host.firm && host.past.contains(files) && returns_[files] < host.firm;
+}
+
+// The director has just made it. A rollback may undo only files that this director has had.
+void World::note_revision(const Host& host, const cluster::History::Entry& entry) {
+    const auto files = serials_.at(entry.files->hash);
+    if (entry.revision.user == "rollback") returns_[files] = std::max(returns_[files], host.newest);
+    if (host.past.empty() && files == 1) return;  // an installation with the first files
+    may_fork_ |=
+        host.firm != last_firm_ || entry.revision.is_local || entry.lapses() || entry.revision.user == "rollback";
+    last_firm_ = files;
+}
+
+void World::check_history(Host& host, const cluster::Store& store) {
+    std::size_t firm = 0;
+    for (const auto& entry : store.history) {
+        const auto files = serials_.at(entry.files->hash);
+        if (!entry.lapses()) firm = files;
+        if (revisions_.insert(entry.revision.id).second) note_revision(host, entry);
+        host.newest = std::max(host.newest, files);
+    }
+    if (is_ancestor(firm, host))
+        fail(host, fmt::format("it goes back from files {} to their ancestor {}", host.firm - 1, firm - 1));
+    if (firm != host.firm) host.firm_since = now;
+    host.firm = firm;
+    host.past.insert(firm);
+}
+
+// Call it when the routers get their configuration.
+void World::check_preemption(Host& host, const director::DesiredRouters& routers) {
+    if (!uses_rollouts || may_fork_ || hosts.size() > 2 || host.installations != 0) return;
+    if (std::ranges::none_of(routers.config.routers, &model::VirtualRouter::preempt) || open_applies_ != 0) return;
+    const auto& other = hosts.at(1 - host.number);
+    const auto files = serials_.at(host.daemon->desired().files->bundle->hash);
+    if (!other.may_have_lost_state && !other.had_bad_disk && other.firm_since < host.daemon->started() &&
+        is_ancestor(files, other))
+        fail(host, "it may preempt with an ancestor of the other director's files");
+}
+
+}  // namespace lvs::sim
