@@ -181,8 +181,6 @@ void Director::derive(Time now, const Observed& observed) {
         health_.derive(now, observed);
         routes_.derive(now, observed);
         routers_.derive(cluster_.is_stale());
-        for (const auto& router : mastership_.leaving())
-            mastership_.let_go(now, router);
         mastership_.set_behind(cluster_.is_stale().value);
         mastership_.derive(now);
     }

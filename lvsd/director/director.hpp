@@ -79,7 +79,7 @@ private:
     TableWriter table_{config_, host_, lifecycle_, handoff_, out_};
     ProxyWriter proxy_{config_, tls_.state(), poller_.outliers(), out_};
     Mastership mastership_{start_.id, config_, out_};
-    VirtualRouters routers_{config_, cluster_.replica(), handoff_, out_};
+    VirtualRouters routers_{config_, cluster_.replica(), mastership_, handoff_, out_};
     AnnouncedRoutes routes_;
     WitnessAgent witness_{config_, cluster_.replica(), handoff_, out_};
     Reloader reloader_{config_, host_, cluster_, tls_, health_.self_check(), lifecycle_, out_};

@@ -143,11 +143,13 @@ void VirtualRouters::finish_failovers(Time now, const Observed& observed) {
 }
 
 void VirtualRouters::update_moves(Time now, const Observed& observed, bool is_stopping) {
-    auto leaving = is_stopping ? all_routers(engine_.config()) : Moves::Names();
+    auto leaving = is_stopping ? all_routers(engine_.config()) : mastership_.leaving();
     for (const auto& each : waiting_)
         leaving.merge(moved_by(engine_.config(), each.command));
     moves_.update(now, leaving, observed.open_connections);
     steer_drained(now, observed);
+    for (const auto& router : mastership_.leaving())
+        if (moves_.are_drained(group_of(engine_.config(), router))) mastership_.let_go(now, router);
 }
 
 bool VirtualRouters::are_all_drained() const {
@@ -194,6 +196,7 @@ void VirtualRouters::steer(Time now, RequestId id, const dbus::OverrideRouter& c
 void VirtualRouters::derive(const Versioned<bool>& is_stale) {
     const auto& config = engine_.config();
     record_holds();
+    mastership_.set_drain_time(desired_.proxy.value.empty() ? Duration{} : proxy::kMoveDrain + Moves::kResetTime);
     if (masters_.catch_up(config_.reloads() + last_role_.generation)) {
         std::set<std::string> masters;
         for (const auto& router : config.routers)

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "lvsd/director/addresses/mastership.hpp"
 #include "lvsd/director/addresses/moves.hpp"
 #include "lvsd/director/config/running_config.hpp"
 
@@ -15,8 +16,9 @@ namespace lvs::director {
 
 class VirtualRouters final : public Part {
 public:
-    VirtualRouters(RunningConfig& config, cluster::Replica& replica, HandoffWriter& handoff, Output& out)
-        : config_(config), replica_(replica), handoff_(handoff), out_(out) {}
+    VirtualRouters(RunningConfig& config, cluster::Replica& replica, Mastership& mastership, HandoffWriter& handoff,
+                   Output& out)
+        : config_(config), replica_(replica), mastership_(mastership), handoff_(handoff), out_(out) {}
 
     void on_event(Time now, const vrrp::Event& event);
     void on_role(Time now, const RoleRead& role);
@@ -24,7 +26,7 @@ public:
     void on_phase(Time now, Phase phase) override;
     void run(Time now, const Call& call, const dbus::OverrideRouter& command);
     void finish_failovers(Time now, const Observed& observed);
-    // Drains the routers that are about to give up their role, and carries out the commands that have waited for that.
+    // Drains the routers that are about to give up their role, and then carries out their commands and yields.
     void update_moves(Time now, const Observed& observed, bool is_stopping);
     [[nodiscard]] bool are_all_drained() const;
     void derive(const Versioned<bool>& is_stale);  // as in ClusterAgent
@@ -45,6 +47,7 @@ private:
 
     RunningConfig& config_;
     cluster::Replica& replica_;
+    Mastership& mastership_;
     HandoffWriter& handoff_;
     Output& out_;
     engine::Engine& engine_ = config_.engine();

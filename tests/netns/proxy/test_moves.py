@@ -118,6 +118,12 @@ class Pair:
     def preempt_or_return(self):
         self.switchover() if holds(self.first.node) else self.preempt()
 
+    def stop_or_start(self):
+        """The preferred director preempts when it is back."""
+        old, new = (self.first, self.second) if self.first.process.alive() else (self.second, self.first)
+        self.first.stop() if old is self.first else self.first.start()
+        wait_master(new.node, old.node)
+
 
 @pytest.fixture
 def pair(make_cluster):
@@ -271,14 +277,15 @@ def post(pair, version, reuses, served, stop):
 
 
 def moves_of(how, count, mark):
-    """Every other move of a run with preemptions is the way back."""
-    move, moves = (Pair.switchover, count) if how == "switchovers" else (Pair.preempt_or_return, 2 * count)
+    """A preemption or a stop needs a second move for the way back."""
+    move, moves = {"switchovers": (Pair.switchover, count), "preemptions": (Pair.preempt_or_return, 2 * count),
+                   "stops": (Pair.stop_or_start, 2 * count)}[how]
     return pytest.param(move, moves, marks=mark, id=f"{count}-{how}")
 
 
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize("move, count", [moves_of("preemptions", 3, pytest.mark.full), moves_of("switchovers", 50, pytest.mark.long),
-                                         moves_of("preemptions", 50, pytest.mark.long)])
+                                         moves_of("stops", 3, pytest.mark.full), moves_of("preemptions", 50, pytest.mark.long)])
 def test_no_short_request_fails(pair, move, count):
     pair.add_backup()
     kinds = [(version, reuses) for version in (Http1, Http2) for reuses in (True, False)]
@@ -301,6 +308,17 @@ def test_no_short_request_fails(pair, move, count):
             stop.set()
     assert [each.exception() for each in clients] == [None] * len(clients)
     print(dict(served))
+
+
+@pytest.mark.full
+def test_a_returning_director_asks_also_with_fast_adverts(pair):
+    pair.first.accept(pair.first.config.read_text().replace(STEADY, "100ms"))
+    pair.add_backup()
+    for _ in range(3):
+        pair.stop_or_start()
+        client = pair.idle(Http2)
+        pair.stop_or_start()
+        assert client.is_closed() and client.state.has_goaway
 
 
 class Firefox:

@@ -48,7 +48,11 @@ void World::check_move(Host& host, const Router& router, const vrrp::StateChange
     using vrrp::Reason;
     if (!host.daemon || !host.daemon->has_routers()) return;
     if (change.reason == Reason::held || change.reason == Reason::failover) check_drained(host, router);
+    // Only a master that is cut off, or one of two, may yield at once. Both have probed their neighbors.
+    const bool may_hurry = !host.daemon->desired().probes.value.interfaces.empty();
+    if (change.reason == Reason::yielded && !may_hurry) check_drained(host, router);
     const bool has_lost = change.reason == Reason::higher_priority || change.reason == Reason::higher_address;
+    if (has_lost && are_moves_planned_) check_drained(host, router);
     const auto number = ++host.role_changes;
     if (!has_lost && change.to != vrrp::State::master) return;
     for (const auto& address : host.daemon->worker().addresses_with_clients(router.config))

@@ -233,7 +233,9 @@ void World::run_cuts() {
         without_servers.clear();
         for (auto& host : hosts)
             if (host.daemon) host.daemon->recheck(1s);
+        are_moves_planned_ = true;
         if (count_moves(35s) > 1) fail(only_master(), "the address flaps after the repair");
+        are_moves_planned_ = false;
         if (only_master().number != preferred) fail(only_master(), "the preferred director does not come back");
         for (const auto& host : hosts)
             if (has_cluster_alert(host)) fail(host, "an alert outlives the repair");

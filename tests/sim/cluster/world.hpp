@@ -570,6 +570,7 @@ private:
     std::map<std::uint64_t, config::Loaded> files_;  // by the hash of their blob
     std::set<IpAddress> disturbed_;                  // servers that have failed, moved or had an override
     std::set<IpAddress> cuttable_;                   // servers whose connections the operator has allowed to cut
+    bool are_moves_planned_ = false;  // healthy members can talk, so a preemption must wait for the drain
     bool had_dns_fault_ = false, had_partition_ = false;
     std::map<ipvs::ServiceKey, Endpoint> served_;   // with `select = "one"`: the server that clients got last
     std::optional<std::set<std::string>> promise_;  // a plan has said that all of this stays
