@@ -461,7 +461,9 @@ void Mastership::show(Time now) {
     for (auto& group : groups_) {
         const auto& router = group.config.first().router;
         std::string missed;
+        bool outranks_master = false;
         for (const auto& [partner, stance, last_seen] : others_in(group)) {
+            outranks_master |= stance->is_master && stance->priority < group.own.priority;
             if (group.own.is_master && stance->misses_adverts)
                 missed = fmt::format("the adverts of {} do not reach {}", router, partner->name);
             if (group.own.misses_adverts && stance->is_master && now < group.defers_until)
@@ -470,7 +472,10 @@ void Mastership::show(Time now) {
         group.missed_since = missed.empty() ? std::nullopt : std::optional(group.missed_since.value_or(now));
         if (group.missed_since && now >= *group.missed_since + group.patience)  // unicast copies may mend it sooner
             problems.push_back({state::Cause::adverts_lost, missed});
-        if (group.is_held_down && group.config.first().preempts && notes.empty())
+        if (!outranks_master || !group.config.first().preempts || !notes.empty()) continue;
+        if (group.is_worse)
+            notes.push_back(router + " does not preempt, because only the master has servers for one of its services");
+        else if (group.is_held_down)
             notes.push_back(fmt::format("{} has yielded, and does not preempt until this director has been well for {}",
                                         router, to_string(group.hold_down)));
     }

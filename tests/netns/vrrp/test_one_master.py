@@ -305,6 +305,7 @@ def test_the_director_that_reaches_a_server_serves(site):
     for member in (d1, d2):
         member.restart()
         site.stays(d2, seconds=12)
+    assert "web does not preempt, because only the master has servers" in d1.screen()
     site.repair()
     site.wait_master(d1)
     site.drop('iifname "s1.0"', network=1)
