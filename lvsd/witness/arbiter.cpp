@@ -27,6 +27,7 @@ Arbiter::Arbiter(Time now, DirectorId own, const model::Demand& first) : own_(ow
 }
 
 void Arbiter::configure(Time now, std::string name, Duration ttl) {
+    ttl_ = ttl;
     lease_.configure(now, std::move(name), ttl);
     for (auto& [address, end] : inherited_.ends)
         end = std::min(end, now + ttl - kKernelRemoval);
@@ -76,11 +77,20 @@ Standing Arbiter::standing_of(Time now, const IpAddress& address) const {
     return now + kKernelRemoval < lease_.end_of(address) ? Standing::leased : Standing::candidate;
 }
 
+// When etcd comes back, it gives every lease a whole ttl and an election timeout, even that of a dead director. So a key
+// ends a forced grant only if it outlasts that time.
+bool Arbiter::may_force(Time now, const IpAddress& address) const {
+    constexpr Duration kElectionAndMargin = std::chrono::seconds(3);
+    if (!is_forced_ || served_.contains(address)) return false;
+    const bool may_be_revived = disputed_ && now < *disputed_ + ttl_ + kElectionAndMargin;
+    return !is_served_elsewhere(now, address) || (may_be_revived && grants_.ends.contains(address));
+}
+
 Time Arbiter::end_for(Time now, const IpAddress& address) const {
     auto reason = promises_.end_of(address);
     if (now >= promises_.bound_until(address, grants_.ends.contains(address))) {
         reason = std::max(reason, lease_.end_of(address));
-        if (is_forced_ && !is_served_elsewhere(now, address)) reason = std::max(reason, promises_.stamp() + kPromise);
+        if (may_force(now, address)) reason = std::max(reason, promises_.stamp() + kPromise);
     }
     return std::max(reason - kKernelRemoval, inherited_.end_of(address));
 }
@@ -99,6 +109,11 @@ Arbiter::Reasons Arbiter::reasons(Time now) const {
 void Arbiter::update(Time now, Effects& out) {
     std::erase_if(served_, [now](const auto& entry) { return now >= entry.second + kRecent; });
     std::erase_if(withdrawn_, [now](const auto& entry) { return now >= entry.second.gone; });
+    const auto has_other_key = [this](const auto& grant) { return lease_.holder_of(grant.first) != nullptr; };
+    if (now >= lease_.answered() + kRecent || std::ranges::none_of(grants_.ends, has_other_key))
+        disputed_.reset();
+    else if (!disputed_)
+        disputed_ = now;
     const bool is_due = now >= next_round_;
     if (is_due) promises_.begin_round(now);
     update_grants(now);

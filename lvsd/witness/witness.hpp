@@ -69,6 +69,7 @@ private:
     };
     [[nodiscard]] bool may_hold(const IpAddress& address) const;
     [[nodiscard]] peers::Standing standing_of(Time now, const IpAddress& address) const;
+    [[nodiscard]] bool may_force(Time now, const IpAddress& address) const;
     [[nodiscard]] Time end_for(Time now, const IpAddress& address) const;
     void on_claim(Time now, DirectorId from, const peers::Vote& claim, Effects& out);
     void update_grants(Time now);
@@ -84,6 +85,8 @@ private:
     std::map<IpAddress, Withdrawal> withdrawn_;  // the kernel may still have these
     std::map<IpAddress, Time> waiting_;
     std::map<IpAddress, Time> served_;  // by another director, as it has said then
+    std::optional<Time> disputed_;      // since then another key has had a granted address
+    Duration ttl_{};
     Time next_round_{};
     bool is_forced_ = false;
 };

@@ -69,6 +69,22 @@ TEST(Arbiter, ForceWaitsForItsOwnPromiseAndYieldsToADirectorThatServes) {
     EXPECT_TRUE(arbiter.grants().ends.empty());
 }
 
+TEST(Arbiter, ForceOutlastsARevivedLeaseButNotARenewedOne) {
+    const Time start(1h);
+    Effects out;
+    Arbiter arbiter(start, 1, {.of_candidates = {{kVip}}});
+    arbiter.configure(start, "", 4s);
+    arbiter.set_forced(true);
+    arbiter.update(start, out);
+    for (auto after = 1s; after < 30s; ++after) {
+        Answer answer{out.request.value().serial, View{1, 4s, true, 1, {{1, "", {}, 1}, {2, "", {kVip}, 2}}}};
+        if (after > 4s && after < 20s) answer.view = std::unexpected("etcd is down");
+        arbiter.on_answer(answer);
+        arbiter.update(start + after, out);
+        EXPECT_EQ(arbiter.grants().ends.contains(kVip), after > 4s && after < 27s) << after.count();
+    }
+}
+
 TEST(Grants, ASyncGroupDemandsNothingUntilAllItsRoutersAreReady) {
     const auto other = *IpAddress::parse("10.0.0.1");
     std::vector<vrrp::Claimant> group{{{kVip}, "both", false, true}, {{other}, "both", false, false}};
