@@ -11,6 +11,10 @@
 namespace lvs::config {
 namespace {
 
+// A master renews each address several times a second, and for each renewal the kernel examines all addresses.
+constexpr std::size_t kMaxGuarded = 500;
+static_assert(kMaxGuarded <= model::kMaxGrants);
+
 void check_etcd_urls(const Witness& witness, const Fields& fields, Report& report) {
     const auto place = fields.place_of("etcd");
     for (const auto& text : witness.etcd) {
@@ -91,9 +95,9 @@ void validate_witness(const Draft& draft, Report& report) {
     std::size_t count = 0;
     for (const auto& each : draft.routers)
         count += each.router.addresses.size() + each.router.excluded.size();
-    if (count > model::kMaxGrants)
+    if (count > kMaxGuarded)
         report.add(draft.witness.place, fmt::format("the routers have {} addresses, expected at most {} with a witness",
-                                                    count, model::kMaxGrants));
+                                                    count, kMaxGuarded));
     for (const auto& each : draft.routers) {
         const auto& router = each.router;
         if (router.priority == Priority::of(255))
