@@ -52,3 +52,9 @@ def test_what_a_director_says_about_the_other_one_is_an_alert(tmp_path):
     check_alerts(tmp_path, healthy + gone, dict.fromkeys(names, []) | {"LvsdPeerGone": ["west"]})
     both = peers("west", up=1, ready=0, contested_routers=1)
     check_alerts(tmp_path, healthy + both, {"LvsdPeerGone": [], "LvsdPeerNotReady": ["west"], "LvsdTwoMastersSeen": ["west"]})
+
+
+def test_the_alerts_of_the_witness(tmp_path):
+    series = [{"series": f'lvsd_alert{{job="lvsd", cluster="{cluster}", kind="{kind}"}}', "values": f"{value}x10"}
+              for cluster, kind, value in (("east", "witness", 1), ("east", "no-lease", 0), ("west", "witness", 0), ("west", "no-lease", 1))]
+    check_alerts(tmp_path, series, {"LvsdWitness": ["east"], "LvsdNoLease": ["west"]})

@@ -193,7 +193,7 @@ def test_a_rule_holds_on_the_bus_and_on_the_socket(make_cluster, directory, mach
     wait_for(lambda: "polkit does not" in lvsctl(system, "confirm").stderr, DEADLINE, "polkitd has read the rule")
     for way in (private, system):
         for words in ("apply", f"apply {config}", f"plan {config}", "reload", "rollback", "confirm", "leave", "hold web",
-                      "disable site/127.0.0.1:8001", "server add site/127.0.0.1:8003", "drain 127.0.0.1:8002"):
+                      "disable site/127.0.0.1:8001", "server add site/127.0.0.1:8003", "drain 127.0.0.1:8002", "takeover --force"):
             assert "polkit does not allow it" in lvsctl(way, words).stderr, (way, words)
         for words in readers:
             shown = lvsctl(way, words).stdout

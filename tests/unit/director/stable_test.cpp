@@ -122,6 +122,7 @@ peers::Message some_message(peers::Kind kind) {
     if (kind == answer) out.sums.first = {"service web", "weight"};
     if (kind == choices) out.choices = {{5, 6, peers::Rank::former_master}};
     if (kind == sources) out.sources = {{5, kSix, model::Multicast::dropped}};
+    if (kind == vote) out.vote = {peers::Vote::Kind::promise, 5s, peers::Standing::serving, {kSix}, {6}};
     out.is_final = kind == bye;
     out.is_mutual = kind == report;
     if (kind == report)
@@ -155,6 +156,13 @@ TEST(Stable, MessagesOfTheClusterLink) {
         const auto former = recorded("datagram-" + std::to_string(kind), present);
         EXPECT_TRUE(peers::read(cluster::bytes_of(former), "key") == message);
     }
+}
+
+TEST(Stable, AVote) {
+    const auto message = some_message(peers::Kind::vote);
+    const auto written = peers::write(message, "key");
+    const auto former = recorded("datagram-10", std::string(written.begin(), written.end()));
+    EXPECT_TRUE(peers::read(cluster::bytes_of(former), "key") == message);
 }
 
 // With another digest, the directors report another configuration during an upgrade. With another place, a router does

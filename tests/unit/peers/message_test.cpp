@@ -100,6 +100,16 @@ TEST(PeerMessage, TheLargestStancesFit) {
     }
 }
 
+TEST(PeerMessage, TheLargestVoteFits) {
+    Message message;
+    message.kind = Kind::vote;
+    message.vote = {Vote::Kind::promise, std::chrono::years(70), Standing::serving};
+    message.vote.addresses.assign(kAddressesPerVote, *IpAddress::parse("2001:db8::1"));
+    message.vote.directors.assign(2 * kMaxMembers, UINT64_MAX);
+    EXPECT_LE(write(message, kKey).size(), kMaxMessage);
+    EXPECT_EQ(read(write(message, kKey), kKey), message);
+}
+
 TEST(PeerMessage, TheLargestReportFits) {
     auto message = sample(Kind::report);
     message.report.name.assign(500, 'n');
