@@ -94,8 +94,8 @@ def both_ways(node: str, *others: str) -> list[tuple[str, str]]:
     return [way for other in others for way in ((node, other), (other, node))]
 
 
-def signal_all(node, number: int) -> None:
-    for pid in node.pids():
+def signal_all(node, number: int, but: int = 0) -> None:
+    for pid in set(node.pids()) - {but}:
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, number)
 

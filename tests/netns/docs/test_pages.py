@@ -20,6 +20,7 @@ CARRIED_OUT_BY = {
     "netns/config/test_import.py": "from-haproxy from-keepalived",
     "netns/checks/test_database_guide.py": "databases",
     "netns/checks/test_kubernetes_guide.py": "kubernetes",
+    "netns/witness/test_witness.py": "witness",
     "release/test_ansible.py": "ansible",
 }
 

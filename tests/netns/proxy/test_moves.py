@@ -16,6 +16,7 @@ import pytest
 
 from labkit import topology
 from labkit.director import Member, add_members
+from labkit.etcd import Etcd, witness_table
 from labkit.routers import STEADY, holds, instance, start_steady, wait_follows, wait_master, wait_resumed
 from labkit.waiting import wait_for
 from _scripted import PATIENCE, Http1, Http2, soon
@@ -286,8 +287,12 @@ def moves_of(how, count, mark):
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize("move, count", [moves_of("preemptions", 3, pytest.mark.full), moves_of("switchovers", 50, pytest.mark.long),
                                          moves_of("stops", 3, pytest.mark.full), moves_of("preemptions", 50, pytest.mark.long)])
-def test_no_short_request_fails(pair, move, count):
+@pytest.mark.parametrize("has_witness", [False, True], ids=["plain", "witness"])
+def test_no_short_request_fails(pair, move, count, has_witness):
     pair.add_backup()
+    if has_witness:
+        pair.first.config.write_text(pair.first.config.read_text() + witness_table(Etcd(pair.cluster["s1"]).start().wait().url))
+        pair.first.lvsctl("apply")
     kinds = [(version, reuses) for version in (Http1, Http2) for reuses in (True, False)]
     served, stop = collections.Counter(), threading.Event()
 

@@ -113,7 +113,7 @@ def test_a_damaged_value_is_an_error_and_a_foreign_key_is_not(client, etcd):
         assert f"etcdctl del {KEY}" in client.ask()
 
 
-def test_two_directors_can_have_the_most_addresses(client, etcd):
+def test_large_keys_fit_up_to_a_limit(client, etcd):
     many = [f"2001:db8::{n + 1:x}" for n in range(2000)]
     client.view(1, 1, *many)
     assert client.view(2, 2, *many)["records"] == {"1": many, "2": many}

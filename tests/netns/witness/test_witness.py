@@ -1,0 +1,401 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Directors with Debian's etcd as their witness. Every test fails if two of them ever held one address."""
+
+import contextlib
+import os
+import select
+import signal
+import socket
+import subprocess
+import time
+from dataclasses import replace
+
+import pytest
+
+from labkit.director import Member, wait_connected
+from labkit.etcd import Authority, Etcd, witness_table
+from labkit.guides.networks import ONE_NETWORK, lan
+from labkit.guides.page import text_of
+from labkit.guides.reader import Reader
+from labkit.routers import VIP, VIP6, router, wait_follows
+from labkit.split_brain import NETWORK, AddressTrace, both_ways, cut, key_table, signal_all
+from labkit.topology import Node
+from labkit.waiting import wait_for
+
+OTHER = "10.77.0.101"
+TTL = 4  # seconds, the default
+PLANNED_GAP = 1.5  # seconds without a holder; the end of a lease would take longer
+full = pytest.mark.full
+
+
+def web(*addresses, name="web", vrid=51, preferred="d1", extra="", interval="500ms"):
+    prefixes = [f"{each}/{64 if ':' in each else 24}" for each in addresses or [VIP]]
+    return router(name, vrid, prefixes, interval=interval, extra=f'preferred = "{preferred}"\n{extra}')
+
+
+class Rig:
+    def __init__(self, cluster):
+        self.cluster, self.trace = cluster, AddressTrace(cluster)
+        self.etcd = Etcd(cluster["s1"])
+        self.cluster_table = key_table(cluster)
+        self.directors, self.since = [], 0
+
+    def config(self, routers=web(), keys=""):
+        return routers + self.cluster_table + witness_table(self.etcd.url, more=keys)
+
+    def start(self, text=None, count=2):
+        """d1 holds VIP, and all is well."""
+        if not self.etcd.process:
+            self.etcd.start()
+        self.directors = [Member(self.cluster[f"d{n + 1}"], text or self.config()).start() for n in range(count)]
+        if self.cluster_table:
+            wait_connected(self.directors)
+        self.settle()
+        return self.directors
+
+    def settle(self):
+        self.wait_holder("d1")
+        wait_for(lambda: VIP in self.etcd.claims()["d1"], 30, "etcd has the claim of d1", 0.2)
+        for each in self.directors[1:]:
+            wait_follows(each)
+        if self.cluster_table:  # a missing key is an alert
+            self.wait_calm()
+        self.since = time.monotonic()
+
+    def wait_calm(self):
+        def is_calm():
+            assert [alert for each in self.directors for alert in each.alerts()] == []
+            return True
+
+        wait_for(is_calm, 30, "no director has an alert", 0.1)
+
+    def wait_holder(self, name, *addresses):
+        for address in addresses or [VIP]:
+            wait_for(lambda: self.trace.holders(address) == ({name} if name else set()), 30, f"{name or 'nobody'} holds {address}")
+
+    def assert_unmoved(self, address=VIP):
+        """Since settle(), and for longer than a lease from now."""
+        end = time.monotonic() + TTL + 2
+        wait_for(lambda: time.monotonic() > end or len(self.trace.periods(address, self.since)) > 1, 30, "a lease has passed", 0.1)
+        assert len(self.trace.periods(address, self.since)) == 1
+
+    def assert_planned_move(self, name):
+        self.wait_holder(name)
+        assert max(each.seconds for each in self.trace.periods(VIP, self.since) if not each.holders) < PLANNED_GAP
+
+
+@pytest.fixture
+def rig(make_cluster):
+    made = Rig(make_cluster(NETWORK))
+    with contextlib.closing(made.trace):
+        yield made
+        assert [each for address in (VIP, VIP6, OTHER) for each in made.trace.periods(address) if len(each.holders) > 1] == []
+
+
+def wait_alert(director, kind):
+    return wait_for(lambda: director.evidence(kind), 30, f"{director.node.name} has the alert {kind}", 0.1)
+
+
+def test_check_reads_the_credentials(tmp_path):
+    def check():
+        return subprocess.run(["lvsd", "--check", "--config", tmp_path / "lvsd.toml"], text=True, capture_output=True)
+
+    authority = Authority(tmp_path / "ca")
+    (tmp_path / "lvsd.toml").write_text(witness_table("https://192.0.2.9:2379", more=authority.client_keys()))
+    assert check().returncode == 0
+    (authority.folder / "ca.key").replace(authority.folder / "client.key")
+    assert "lvsd.toml:1:1: [cluster.witness] has a wrong file: `certificate`" in check().stderr
+    authority.ca.unlink()
+    assert "lvsd.toml:3:6: `ca`" in check().stderr
+
+
+def test_a_master_that_is_cut_from_all_gives_up(rig):
+    first, _ = rig.start(rig.config(web(VIP, VIP6)))
+    rig.cluster.isolate("d1")
+    rig.wait_holder("d2", VIP, VIP6)
+    assert rig.etcd.url in wait_alert(first, "witness")
+    rig.cluster.plug("d1")
+    rig.wait_holder("d1", VIP, VIP6)
+
+
+def test_tls_and_a_password_that_a_reload_renews(rig):
+    authority = Authority(rig.cluster.directory / "ca")
+    rig.etcd = Etcd(rig.cluster["s1"], authority=authority, wants_certificate=True).start().wait()
+    rig.etcd.enable_auth()
+    text = rig.config(keys=authority.client_keys() + rig.etcd.login_keys("mistyped"))
+    first = Member(rig.cluster["d1"], text).start()
+    wait_for(lambda: "invalid user ID or password" in first.evidence("witness"), 30, "the alert has the reason", 0.1)
+    assert rig.trace.periods(VIP) == [] and "mistyped" not in str(first.status()) + first.log()
+    rig.etcd.login_keys()
+    first.accept(text)
+    rig.wait_holder("d1")
+
+
+@full
+def test_the_guide_works(make_cluster):
+    cluster = make_cluster(replace(ONE_NETWORK, nodes=(*ONE_NETWORK.nodes, Node("w1", "witness", (lan(9),)))))
+    reader, home = Reader(cluster), cluster["w1"].directory
+    reader.follow(text_of("cluster", "Members").partition("```console")[0])
+    reader.type("w1", "true")
+    reader.add_program("w1", "chown", "#!/bin/sh\n")
+    reader.add_program("w1", "systemctl", f"#!/bin/sh\nset -a; . {home}/default; setsid etcd > {home}/etcd.log 2>&1 &\n")
+    reader.add_program("d1", "scp", '#!/bin/bash\ncp "${@#w1:}"\n')
+    reader.follow(text_of("witness").replace("/etc/etcd", f"{home}/etc").replace("/etc/default/etcd", f"{home}/default"))
+    reader.type("w1", ". etc/client.sh; etcdctl user add root:root; etcdctl auth enable")
+    reader.assert_healthy()
+    assert reader.at("d2", "/etc/lvsd/etcd-client.key").stat().st_mode & 0o077 == 0
+    cluster.isolate("d1")
+    wait_for(lambda: "192.0.2.10" in cluster["d2"].addresses(), 30, "d2 gets the lease")
+
+
+@full
+def test_the_trace_sees_two_masters_without_a_witness(make_cluster):
+    cluster = make_cluster(NETWORK)
+    with contextlib.closing(AddressTrace(cluster)) as trace:
+        cut(cluster, *both_ways("d1", "d2"))
+        for name in ("d1", "d2"):
+            Member(cluster[name], web(VIP, VIP6)).start()
+        wait_for(lambda: trace.holders(VIP) == trace.holders(VIP6) == {"d1", "d2"}, 30, "both hold the addresses")
+
+
+@full
+def test_a_healthy_cluster_writes_nothing_to_etcd(rig):
+    rig.start()
+    rig.assert_unmoved()
+    before = rig.etcd.status()["raftIndex"]
+    rig.assert_unmoved()
+    assert rig.etcd.status()["raftIndex"] == before
+
+
+@full
+@pytest.mark.parametrize("fault", ["kill", "wipe", "freeze", "cut from the master"])
+def test_an_outage_of_etcd_is_only_an_alert(rig, fault):
+    first, _ = rig.start()
+    {"kill": rig.etcd.kill, "wipe": rig.etcd.wipe, "freeze": lambda: rig.etcd.process.send(signal.SIGSTOP),
+     "cut from the master": lambda: cut(rig.cluster, *both_ways("d1", "s1"))}[fault]()
+    rig.assert_unmoved()
+    assert rig.etcd.url in wait_alert(first, "witness") and not first.evidence("no-lease")
+    cut(rig.cluster)
+    rig.etcd.process.send(signal.SIGCONT)
+    if not rig.etcd.process.alive():
+        rig.etcd.start()
+    rig.wait_calm()
+    rig.assert_unmoved()
+    assert rig.etcd.claims() == {"d1": [VIP]}
+
+
+@full
+@pytest.mark.parametrize("has_key", [True, False])
+@pytest.mark.parametrize("ways", [both_ways("d1", "d2"), [("d1", "d2")]], ids=["full", "one-way"])
+def test_a_cut_between_the_directors_moves_nothing(rig, ways, has_key):
+    if not has_key:
+        rig.cluster_table = ""
+    rig.start()
+    cut(rig.cluster, *ways)
+    rig.assert_unmoved()
+    cut(rig.cluster)
+    rig.assert_unmoved()
+
+
+@full
+def test_a_preferred_director_that_starts_behind_a_cut_waits(rig):
+    first, _ = rig.start()
+    first.stop()
+    rig.wait_holder("d2")
+    rig.since = time.monotonic()
+    cut(rig.cluster, *both_ways("d1", "d2"))
+    first.start()
+    rig.assert_unmoved()
+    cut(rig.cluster)
+    rig.assert_planned_move("d1")
+
+
+@full
+@pytest.mark.parametrize("extra", ["", "virtual_mac = true"], ids=["plain", "vmac"])
+@pytest.mark.parametrize("whom", ["lvsd", "all"])
+@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGSTOP], ids=["kill", "freeze"])
+def test_a_dead_or_frozen_master_loses_its_addresses(rig, number, whom, extra):
+    first, _ = rig.start(rig.config(web(VIP, VIP6, extra=f'{extra}\nexcluded_addresses = ["{OTHER}/24"]')))
+    if whom == "all":
+        signal_all(first.node, signal.SIGSTOP)
+        signal_all(first.node, number, but=first.process.pid)
+    first.process.send(number)
+    rig.wait_holder("d2", VIP, VIP6, OTHER)
+    signal_all(first.node, signal.SIGCONT)
+    if number == signal.SIGKILL:
+        first.start()
+    rig.wait_holder("d1", VIP, VIP6, OTHER)
+
+
+@full
+def test_a_dead_backup_and_a_dead_witness_process_move_nothing(rig):
+    first, second = rig.start()
+    second.die()
+    rig.assert_unmoved()
+    os.kill(first.children("lvsd-witness")[0], signal.SIGKILL)
+    rig.assert_unmoved()
+
+
+@full
+@pytest.mark.parametrize("missing", ["nobody", "etcd", "backup"])
+def test_a_restart_moves_nothing(rig, missing):
+    first, second = rig.start()
+    {"nobody": second.restart, "etcd": rig.etcd.kill, "backup": second.stop}[missing]()
+    rig.assert_unmoved()
+    first.restart()
+    rig.assert_unmoved()
+
+
+@full
+def test_a_witness_that_does_not_answer_can_be_switched_on_and_off(rig):
+    first, _ = rig.start()
+    for text in ("", witness_table("http://10.77.0.12:2379"), ""):
+        first.config.write_text(web() + rig.cluster_table + text)
+        first.lvsctl("apply")
+        rig.assert_unmoved()
+
+
+@full
+def test_a_master_without_a_backup_outlasts_a_frozen_member_of_etcd(rig):
+    nodes = rig.cluster.with_role("server")
+    members = [Etcd(node, members=nodes).start() for node in nodes]
+    used, rig.etcd, leader = sorted(map(Etcd.wait, members), key=Etcd.is_leader)
+    table = witness_table(used.url, rig.etcd.url, leader.url)
+    first, second = rig.start(web() + rig.cluster_table + table)
+    second.die()
+    used.process.send(signal.SIGSTOP)
+    rig.assert_unmoved()
+    used.process.send(signal.SIGCONT)
+    first.accept(web() + rig.cluster_table + table + 'ttl = "8s"')  # an election can outlast the default
+    rig.assert_unmoved()
+    leader.process.send(signal.SIGSTOP)
+    rig.assert_unmoved()
+
+
+@full
+def test_the_most_addresses_fail_over(rig):
+    many = [f"10.80.{n // 250}.{n % 250 + 1}" for n in range(499)]
+    first, _ = rig.start(rig.config(web(extra=f"excluded_addresses = {[each + '/32' for each in many]}")))
+    rig.assert_unmoved(many[-1])
+    signal_all(first.node, signal.SIGSTOP)
+    rig.wait_holder("d2", *many)
+    assert [each for address in many for each in rig.trace.periods(address) if len(each.holders) > 1] == []
+
+
+@full
+def test_reloads_move_nothing(rig):
+    first, _ = rig.start()
+    process = first.children("lvsd-witness")
+    first.config.write_text(rig.config(web(VIP, OTHER)))
+    first.lvsctl("apply")
+    rig.wait_holder("d1", OTHER)
+    assert first.children("lvsd-witness") == process
+    for text in (web() + rig.cluster_table, rig.config(keys='ttl = "6s"'), rig.config(keys='prefix = "/lvsd/shop/"')):
+        first.config.write_text(text)
+        first.lvsctl("apply")
+        rig.assert_unmoved()
+        rig.wait_calm()
+        has_witness = "witness" in text
+        assert bool(first.children("lvsd-witness")) == has_witness
+        assert ("valid_lft forever" in first.node.run(["ip", "address", "show", "to", VIP]).stdout) != has_witness
+    rig.cluster.isolate("d1")
+    rig.wait_holder("d2")
+
+
+@full
+@pytest.mark.parametrize("has_etcd", [True, False])
+def test_a_switchover_waits_for_no_lease(rig, has_etcd):
+    first, second = rig.start()
+    if not has_etcd:
+        rig.etcd.kill()
+        wait_alert(second, "witness")
+    first.lvsctl("switchover")
+    rig.assert_planned_move("d2")
+    rig.since = time.monotonic()
+    rig.assert_unmoved()
+
+
+@full
+def test_a_stop_and_a_preemption_wait_for_no_lease(rig):
+    first, _ = rig.start()
+    rig.assert_unmoved()  # at first a new lvsd is bound by the promises that a former one may have given
+    assert first.stop() == 0
+    rig.assert_planned_move("d2")
+    first.start()
+    rig.assert_planned_move("d1")
+
+
+@full
+def test_a_sync_group_moves_as_one(rig):
+    first, second = rig.start(rig.config(web() + web(OTHER, name="inside", vrid=52) + '[sync_group.all]\nrouters = ["web", "inside"]\n'))
+    rig.cluster.isolate("d1")
+    rig.wait_holder("d2", VIP, OTHER)
+    second.wait_routers("master")
+    assert "master" not in first.routers().values()
+    rig.cluster.plug("d1")
+    rig.wait_holder("d1", VIP, OTHER)
+
+
+@full
+def test_two_routers_with_different_masters(rig):
+    rig.start(rig.config(web() + web(OTHER, name="mail", vrid=52, preferred="d2")))
+    rig.wait_holder("d2", OTHER)
+    rig.since = time.monotonic()
+    cut(rig.cluster, *both_ways("d1", "d2"))
+    rig.assert_unmoved(OTHER)
+    rig.cluster.isolate("d2")
+    rig.wait_holder("d1", OTHER)
+    rig.assert_unmoved()
+
+
+@full
+def test_three_directors(rig):
+    rig.start(count=3)
+    rig.etcd.process.send(signal.SIGSTOP)
+    rig.assert_unmoved()
+    rig.etcd.process.send(signal.SIGCONT)
+    cut(rig.cluster, *both_ways("d1", "d3", "s1"), *both_ways("d2", "d3", "s1"))  # the promise of d2 alone is not enough
+    rig.wait_holder("d3")
+    cut(rig.cluster)
+    rig.wait_holder("d1")
+    cut(rig.cluster, *both_ways("d1", "d2", "d3", "s1"), *both_ways("d2", "d3"))
+    wait_for(lambda: rig.trace.holders(VIP) in ({"d2"}, {"d3"}), 30, "one of the backups wins")
+    rig.since = time.monotonic()
+    rig.assert_unmoved()
+
+
+@full
+def test_sessions_of_select_one_end_before_the_backup_serves(rig):
+    server = f"{rig.cluster['s2'].address()}:5432"
+    service = f'[virtual_service.db]\naddress = "{VIP}:5432"\nforward = "proxy"\nselect = "one"\nservers = ["{server}"]\n'
+    rig.cluster["s2"].serve("health", "0.0.0.0:9")
+    with rig.cluster["s2"].in_namespace(lambda: socket.create_server(("", 5432))) as listener:
+        listener.settimeout(20)
+        rig.start(rig.config(web() + service + 'check = { kind = "tcp", port = 9 }\n'))
+        with rig.cluster["c1"].in_namespace(lambda: socket.create_connection((VIP, 5432), 20)), listener.accept()[0] as session:
+            cut(rig.cluster, *both_ways("d1", "d2", "s1"))
+            assert select.select([session], [], [], 20)[0] and "d2" not in rig.trace.holders(VIP)
+            rig.wait_holder("d2")
+
+
+@full
+def test_without_master_and_witness_only_force_helps(rig):
+    first, second = rig.start()
+    rig.etcd.kill()
+    first.die()
+    rig.wait_holder(None)
+    rig.since = time.monotonic()
+    rig.assert_unmoved()
+    wait_alert(second, "no-lease")
+    assert "lvsctl takeover --force" in second.screen()
+    assert "add --force" in second.lvsctl("takeover", check=False).stderr
+    assert second.json("takeover", "--force") == {"action": "takeover", "changed": True}
+    rig.wait_holder("d2")
+    rig.since = time.monotonic()
+    rig.assert_unmoved()
+    rig.etcd.start()
+    wait_for(lambda: rig.etcd.claims() == {"d2": [VIP]}, 30, "d2 has the lease", 0.2)
+    rig.assert_unmoved()
+    cut(rig.cluster, *both_ways("d2", "d1", "s1"))  # the force has ended
+    first.start()
+    rig.wait_holder("d1")
