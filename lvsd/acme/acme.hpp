@@ -9,11 +9,12 @@
 //             ◄──      Account, if it has made one
 //             ◄──      Challenge, for http-01
 //   Proceed   ──►      uacme asks the CA to validate
-//             ◄──      Issued or Failed
+//             ◄──      Issued or Failed; for an inquiry, Advice or Failed
 //
 // Only lvsd-acme and uacme parse what the CA sends. An attacker may control them, so decode_report() trusts nothing.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string>
 #include <variant>
@@ -25,11 +26,16 @@
 namespace lvs::acme {
 
 inline constexpr std::size_t kMaxMessage = 32768, kMaxAccountKey = 4096, kMaxReason = 400;
+inline constexpr std::chrono::seconds kLongestHook{600}, kLongestRetryAfter{86400};
 
 struct Order {
     std::string directory{}, email{}, host{};
     std::string account_key{};            // PEM; empty: there is no account yet
     std::vector<std::string> dns_hook{};  // not empty: the challenge is dns-01
+    std::string proxy{};                  // a URL; empty: that of the environment
+    std::string binding{};                // "ID:KEY" of an external account; empty: none
+    // Not empty: this is only an inquiry, for the renewal information (RFC 9773) of this Issued::text.
+    std::string certificate{};
 };
 struct Proceed {};  // every director answers the challenge now
 using Command = std::variant<Order, Proceed>;
@@ -47,9 +53,19 @@ struct Issued {
 };
 struct Failed {
     std::string reason;
-    bool is_limited = false;  // by a rate limit of the CA
+    bool is_limited = false;    // by a rate limit of the CA
+    bool is_transient = false;  // the CA has refused nothing: it was busy, or was not reached or asked
+    Duration retry_after{};     // as the CA demands; 0: it does not say
 };
-using Report = std::variant<Alive, Account, Challenge, Issued, Failed>;
+struct Advice {
+    std::int64_t renew_from = 0;  // seconds since 1970
+};
+using Report = std::variant<Alive, Account, Challenge, Issued, Failed, Advice>;
+
+struct Response {                  // the last one that uacme has got
+    std::int64_t status = 0;       // the HTTP status; 0: none has come
+    std::int64_t retry_after = 0;  // seconds
+};
 
 [[nodiscard]] std::vector<std::uint8_t> encode(const Command& command);
 [[nodiscard]] std::vector<std::uint8_t> encode(const Report& report);
@@ -61,6 +77,10 @@ using Report = std::variant<Alive, Account, Challenge, Issued, Failed>;
 // Printable ASCII of at most kMaxReason bytes.
 [[nodiscard]] std::string plain_text(std::string_view text);
 // Why uacme failed, from its output: the `detail` of the CA's problem document, or else the first error.
-[[nodiscard]] Failed failure_in(std::string_view output);
+[[nodiscard]] Failed failure_in(std::string_view output, Response last = {});
+// Whether the output of uacme says that the CA has deactivated or revoked the account.
+[[nodiscard]] bool is_account_closed(std::string_view output);
+// The start of the renewal window in the output of `uacme --verbose issue`. Absent: it has none.
+[[nodiscard]] std::optional<Advice> advice_in(std::string_view output);
 
 }  // namespace lvs::acme

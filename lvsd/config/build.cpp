@@ -359,7 +359,7 @@ void settle_section(Announcing& out, const Fields& fields, Report& report) {
 }
 
 // Reads a section of each_singleton(), and reports an unknown one.
-void build_singleton(const Entry& entry, Config& out, Report& report) {
+void build_singleton(const Entry& entry, Config& out, const ReadFile& read_file, Report& report) {
     std::vector<std::string_view> known;
     each_singleton([&](std::string_view name, const Members& members, auto member) {
         known.push_back(name);
@@ -367,6 +367,8 @@ void build_singleton(const Entry& entry, Config& out, Report& report) {
         if (!std::holds_alternative<Table>(entry.value.data))
             return report.add(entry.value.place, fmt::format("`{}` is {}, expected a table", name, show(entry.value)));
         const auto fields = read_object(&(out.*member), members, entry.value, fmt::format("[{}]", name), report);
+        NamedFiles files(read_file);
+        RouteValues(fields, files, report).read_files(members, &(out.*member));
         settle_section(out.*member, fields, report);
     });
     known.insert(known.end(), {"virtual_router", "virtual_service", "sync_group", "tracker", "server_template",
@@ -384,7 +386,7 @@ void build_cluster(const Entry& entry, const ReadFile& read_file, Draft& out, Re
         build_witness(witness->value, read_file, out, report);
         std::erase_if(std::get<Table>(rest.value.data), [](const Entry& each) { return each.key == "witness"; });
     }
-    build_singleton(rest, out.config, report);
+    build_singleton(rest, out.config, read_file, report);
 }
 
 // Appends build_one(name, table, report) to `out` for each [section.NAME].
@@ -440,7 +442,7 @@ Draft build(const Value& root, std::span<const KindSpec> kinds, const ReadFile& 
                        "the import could not translate a protection, so this file may admit more than the original; "
                        "resolve each comment with UNSAFE, then remove `unsafe_import`");
         } else {
-            build_singleton(entry, out.config, report);
+            build_singleton(entry, out.config, read_file, report);
         }
     }
     read_group_checks(root, kinds, read_file, report);

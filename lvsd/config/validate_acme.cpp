@@ -46,6 +46,21 @@ void check_challenge_port(const Draft& draft, const ServiceDraft& own, Report& r
     }
 }
 
+void check_account_binding(const model::Acme& acme, const Fields& fields, Report& report) {
+    constexpr std::size_t kLongestKey = 1024;
+    if (fields.given("eab_key_id") && !fields.given("eab_key_file"))
+        report.add(fields.place_of("eab_key_id"), "`eab_key_id` needs `eab_key_file`; add it");
+    if (fields.given("eab_key_file") && !fields.given("eab_key_id"))
+        report.add(fields.place_of("eab_key_file"), "`eab_key_file` needs `eab_key_id`; add it");
+    if (acme.eab_key_id.contains(':'))
+        report.add(fields.place_of("eab_key_id"),
+                   "`eab_key_id` has a colon, expected only the identifier; put the key into `eab_key_file`");
+    const auto key = model::eab_key(acme);
+    if (acme.eab_key_file.text && (key.empty() || key.size() > kLongestKey || !consists_of(key, "A-Za-z0-9_-")))
+        report.add(fields.place_of("eab_key_file"),
+                   "`eab_key_file` has no key, expected one line in base64url, as the certificate authority gave it");
+}
+
 }  // namespace
 
 void settle_section(model::Acme& out, const Fields& fields, Report& report) {
@@ -59,6 +74,9 @@ void settle_section(model::Acme& out, const Fields& fields, Report& report) {
                    fmt::format("`ca_file` is {}, expected the absolute path of a file", in_quotes(out.ca_file)));
     if (out.challenge == "dns-01" && out.dns_hook.empty())
         report.add(fields.place_of("challenge"), "`challenge = \"dns-01\"` needs `dns_hook`; add it");
+    if (!out.proxy.empty() && !out.proxy.starts_with("http://") && !out.proxy.starts_with("https://"))
+        report.add(fields.place_of("proxy"), "`proxy` is no URL, expected one such as \"http://192.0.2.9:3128\"");
+    check_account_binding(out, fields, report);
 }
 
 void validate_acme(const Draft& draft, Report& report) {

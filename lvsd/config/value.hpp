@@ -408,11 +408,11 @@ public:
         : fields_(fields), files_(files), report_(report) {}
     void read(RouteEntry& entry);
     void read(VirtualService& service);
+    void read_files(const Members& members, void* object);
 
 private:
     static constexpr int kAnyStatus = -1;
     [[nodiscard]] Place place_of(std::string_view key, std::size_t item) const;
-    void read_files(const Members& members, void* object);
     void read(std::string_view key, Networks& networks);
     void read_pages(Rules& rules, int also);  // `also`: the status of `respond`
     void read_page(std::size_t item, Rules& rules, int also);

@@ -18,9 +18,12 @@ Cell expiry_cell(state::WallTime expires, state::WallTime now) {
 }
 
 Cell order_cell(const state::Certificate& certificate, state::WallTime now) {
-    const auto when = certificate.next_order > now ? "in " + short_span(certificate.next_order - now) : "is due";
-    if (certificate.error.empty()) return {certificate.file.empty() ? "next order " + when : "", Style::dim};
-    return {printable(certificate.error) + (certificate.file.empty() ? "; next order " + when : ""), Style::bad};
+    if (!certificate.file.empty()) return {printable(certificate.error), Style::bad};
+    std::string next = "next order is due";
+    if (certificate.next_order > now) next = "next order in " + short_span(certificate.next_order - now);
+    if (certificate.is_ordering) next = "an order is running";
+    if (certificate.error.empty()) return {next, Style::dim};
+    return {printable(certificate.error) + "; " + next, Style::bad};
 }
 
 }  // namespace

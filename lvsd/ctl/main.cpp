@@ -16,8 +16,9 @@ using namespace lvs;
 constexpr const char* kDefaultSocket = "/run/lvsd/lvsd.sock";
 
 constexpr std::span<const ctl::CommandRow> (*kTables[])() = {
-    ctl::show_commands,  ctl::top_commands,    ctl::trace_commands,      ctl::doctor_commands,  ctl::watch_commands,
-    ctl::apply_commands, ctl::change_commands, ctl::switchover_commands, ctl::cluster_commands, ctl::config_commands};
+    ctl::show_commands,    ctl::top_commands,    ctl::trace_commands,  ctl::doctor_commands,
+    ctl::watch_commands,   ctl::apply_commands,  ctl::change_commands, ctl::switchover_commands,
+    ctl::cluster_commands, ctl::config_commands, ctl::renew_commands};
 
 // The list of commands in --help. A command that is missing here comes last, under "Subcommands".
 struct HelpSection {

@@ -50,6 +50,9 @@ struct Rollback {
     RolloutOptions rollout{};
 };
 struct Confirm {};
+struct RenewCertificates {
+    std::string host{};  // empty: all that have a certificate by ACME
+};
 
 // ---- servers. A target is "SERVICE/SERVER", or "SERVER" in every service.
 
@@ -124,9 +127,9 @@ struct ClusterRemove {
 };
 struct ClusterRekey {};
 
-using Command =
-    std::variant<Plan, Apply, Rollback, Confirm, OverrideServer, AddServer, RemoveServer, CountConnections,
-                 OverrideRouter, Takeover, Leave, Join, ClusterInit, ClusterJoin, ClusterRemove, ClusterRekey>;
+using Command = std::variant<Plan, Apply, Rollback, Confirm, OverrideServer, AddServer, RemoveServer, CountConnections,
+                             OverrideRouter, Takeover, Leave, Join, ClusterInit, ClusterJoin, ClusterRemove,
+                             ClusterRekey, RenewCertificates>;
 
 // ---- answers
 

@@ -83,7 +83,7 @@ private:
     AnnouncedRoutes routes_;
     WitnessAgent witness_{config_, cluster_.replica(), handoff_, out_};
     Reloader reloader_{config_, host_, cluster_, tls_, health_.self_check(), lifecycle_, out_};
-    Commands commands_{config_, cluster_, handoff_, reloader_, routers_, routes_, witness_, out_};
+    Commands commands_{config_, cluster_, handoff_, reloader_, routers_, routes_, witness_, tls_, out_};
     // In the order of their problems in the status.
     const std::vector<Part*> parts_{&tls_,     &lifecycle_, &handoff_,  &health_,    &config_, &routers_,
                                     &cluster_, &host_,      &poller_,   &table_,     &proxy_,  &routes_,

@@ -20,11 +20,11 @@ LVS_PROTO_FIELDS(proxy::CertificateInfo, names, issuer, begins, expires);
 LVS_PROTO_FIELDS(director::SharedFile, path, owner, owner_name, rank, info, is_removed, is_self_signed, overwritten_on);
 LVS_PROTO_FIELDS(director::TicketKey, secret, rank, revokes);
 LVS_PROTO_FIELDS(director::AcmeAccount, directory, key);
-LVS_PROTO_FIELDS(acme::Failed, reason, is_limited);
-LVS_PROTO_FIELDS(director::AcmeAttempt, directory, host, director, number, is_running, failure);
+LVS_PROTO_FIELDS(acme::Failed, reason, is_limited, is_transient, retry_after);
+LVS_PROTO_FIELDS(director::AcmeAttempt, directory, host, director, number, is_running, failure, transient, settings);
 LVS_PROTO_FIELDS(acme::Challenge, token, authorization);
 LVS_PROTO_FIELDS(director::AcmeChallenge, host, challenge);
-LVS_PROTO_FIELDS(director::AcmeCertificate, directory, host, director_name, info);
+LVS_PROTO_FIELDS(director::AcmeCertificate, directory, host, director_name, info, is_due);
 
 }  // namespace lvs::protobuf
 

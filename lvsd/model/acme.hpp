@@ -15,6 +15,12 @@ inline constexpr std::uint16_t kChallengePort = 80;  // for http-01, RFC 8555 8.
     return host.starts_with("*.") || acme.challenge == "dns-01";
 }
 
+// The text of `eab_key_file` without padding and line end; empty: there is none.
+[[nodiscard]] inline std::string eab_key(const Acme& acme) {
+    const auto& text = acme.eab_key_file.text;
+    return text ? text->substr(0, text->find_last_not_of("= \t\r\n") + 1) : std::string();
+}
+
 // Whether lvsd can order a certificate for this `host` of a route.
 [[nodiscard]] inline bool can_order(const Acme& acme, const std::string& host) {
     return host.contains('.') && !host.starts_with('[') && !IpAddress::parse(host) &&

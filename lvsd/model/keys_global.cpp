@@ -230,6 +230,23 @@ constexpr std::array kAcme{
              "domain, a token, and the value for _acme-challenge.DOMAIN. After `begin` it must exit with 0, and only "
              "when all name servers have the record.",
          .example = R"(["/usr/local/bin/set-acme-record"])"}),
+    member<&Acme::proxy>({.key = "proxy",
+                          .min = 8,
+                          .max = 1024,
+                          .doc = "The HTTP proxy through which lvsd reaches `directory`, as "
+                                 "http://[USER:PASSWORD@]HOST:PORT. `dns_hook` gets it as `https_proxy`.",
+                          .example = R"("http://proxy.example.org:3128")",
+                          .otherwise = "`https_proxy` and `no_proxy` in the environment of lvsd"}),
+    member<&Acme::eab_key_id>({.key = "eab_key_id",
+                               .min = 1,
+                               .max = 256,
+                               .doc = "For a certificate authority that demands external account binding (RFC 8555 "
+                                      "7.3.4): the key identifier that it has given you.",
+                               .example = R"("kid-1")"}),
+    brief(member<&Acme::eab_key_file>({.key = "eab_key_file",
+                                       .doc = "A file with the HMAC key of `eab_key_id`, in base64url. lvsd uses both "
+                                              "only to make its account.",
+                                       .example = R"("/etc/lvsd/acme-eab.key")"})),
 };
 
 constexpr std::array kWitness{

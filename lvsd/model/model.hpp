@@ -270,6 +270,9 @@ struct Acme {
     std::string ca_file;                // empty: the authorities of the system
     std::string challenge = "http-01";  // wildcards always use "dns-01"
     std::vector<std::string> dns_hook;  // argv; empty: none
+    std::string proxy;                  // a URL; empty: `https_proxy` of the environment
+    std::string eab_key_id;             // external account binding, RFC 8555 7.3.4; empty: none
+    FileText eab_key_file;
     friend bool operator==(const Acme&, const Acme&) = default;
 };
 

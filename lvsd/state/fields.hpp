@@ -157,6 +157,7 @@ void fields(V& visit, S& s) {
     visit("alerts", s.alerts);
     visit("absent_overrides", s.absent_overrides);
     visit("notes", s.notes);
+    visit("state_dir", s.state_dir);
 }
 
 template <class V, Either<RouterTracker> S>
@@ -518,6 +519,7 @@ void fields(V& visit, S& s) {
     visit("director", s.director);
     visit("next_order_us", s.next_order);
     visit("error", s.error);
+    visit("ordering", s.is_ordering);
 }
 
 template <class V, Either<Snapshot> S>

@@ -175,6 +175,7 @@ struct Daemon {
     // The servers that have an override and are not in the configuration: "web/10.0.0.11:80".
     std::vector<std::string> absent_overrides{};
     std::vector<std::string> notes{};  // sentences: limits of this setup that are no alert
+    std::string state_dir{};
     friend bool operator==(const Daemon&, const Daemon&) = default;
 };
 
@@ -641,10 +642,11 @@ struct Certificate {     // one that lvsd-proxy uses, or that lvsd has yet to ge
     std::string file{};  // empty: by ACME
     std::vector<std::string> names{};
     std::string issuer{};
-    WallTime expires{};      // zero: there is no certificate yet
-    std::string director{};  // the director that has read the file, or has ordered the certificate
-    WallTime next_order{};   // by ACME: the renewal or the next attempt; zero: as soon as possible
-    std::string error{};     // why the file is not usable, or why the last order failed
+    WallTime expires{};        // zero: there is no certificate yet
+    std::string director{};    // the director that has read the file, or has ordered the certificate
+    WallTime next_order{};     // by ACME: the renewal or the next attempt; zero: as soon as possible
+    std::string error{};       // why the file is not usable, or why the last order failed
+    bool is_ordering = false;  // an order runs on some director
     friend bool operator==(const Certificate&, const Certificate&) = default;
 };
 

@@ -62,6 +62,7 @@ GROUPS = {
     "servers": (  # only for the full and the long tests
         "openssh-server", "mariadb-server", "postgresql", "redis-server", "memcached", "slapd", "mosquitto", "dovecot-imapd",
         "dovecot-pop3d", "vsftpd", "galera-4", "lftp", "tnftp", "sip-tester", "uacme", "gunicorn", "bind9-dnsutils",
+        "tinyproxy-bin",
     ),
     "proftpd": ("proftpd-core",),  # it conflicts with vsftpd
     "postfix": ("postfix",),  # it is installed, because it does not start without the files that its maintainer scripts make

@@ -23,7 +23,7 @@ def self_signed(path: Path, name: str, days: int = 30) -> Path:
 class Pebble:
     """It runs on `node`, with a name server that gives `address` for every host."""
 
-    def __init__(self, node, address: str, life_seconds: int = 90 * 86400):
+    def __init__(self, node, address: str, life_seconds: int = 90 * 86400, **settings):
         self.node = node
         self.ca_file = self_signed(node.directory / "pebble.pem", f"IP:{node.address()}")
         self.directory = f"https://{node.address()}:14000/dir"
@@ -31,7 +31,8 @@ class Pebble:
         self.settings = node.directory / "pebble.json"
         self.settings.write_text(json.dumps({"pebble": {
             "listenAddress": "0.0.0.0:14000", "managementListenAddress": "0.0.0.0:15000", "certificate": str(self.ca_file),
-            "privateKey": str(self.ca_file), "httpPort": 80, "tlsPort": 443, "certificateValidityPeriod": life_seconds}}))
+            "privateKey": str(self.ca_file), "httpPort": 80, "tlsPort": 443, "certificateValidityPeriod": life_seconds,
+            **settings}}))
         node.start("names", ["pebble-challtestsrv", "-defaultIPv4", address, "-defaultIPv6", "", "-http01", "", "-https01", "",
                              "-tlsalpn01", ""])
         self.process = node.start("pebble", ["pebble", "-config", self.settings, "-dnsserver", "127.0.0.1:8053"],

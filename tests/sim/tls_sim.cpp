@@ -4,7 +4,7 @@
 // failovers, replaced and expired files, lost disks, and outages of a fake CA. The CA never validates the host "bad".
 //
 // Always:      a challenge is on all connected directors before the CA hears of it, and so is a ticket key before it encrypts;
-//              connected directors do not order at the same time; without partitions the CA's limits hold;
+//              connected directors do not order one host at the same time; without partitions the CA's limits hold;
 //              a director that has served a valid file goes on with a valid one.
 // In the end:  all have the same valid certificates, the last file and the same ticket keys, and an alert names "bad".
 #include <algorithm>
@@ -43,10 +43,10 @@ struct Node {
     std::optional<Tls> tls{};  // absent: lvsd does not run
     std::map<std::string, CertificateFiles::File> files{};
     bool is_cut_off = false, is_settled = false;
-    Time joined{};  // its start, or the end of a partition
-    std::uint64_t job = 0;
-    bool is_approved = false, had_valid_file = false;
-    std::string token{}, encrypts{};
+    Time joined{};                                  // its start, or the end of a partition
+    std::map<std::uint64_t, std::string> tokens{};  // by job; empty once the CA has validated it
+    bool had_valid_file = false;
+    std::string encrypts{};
 };
 
 class TlsSimulation {
@@ -97,7 +97,7 @@ private:
     static bool has_all_of(const Node& a, const Node& b) { return cluster::covers(a.set.version(), b.set.version()); }
     [[nodiscard]] bool is_quiet() const {
         return later_.empty() && std::ranges::all_of(nodes_, [this](const Node& node) {
-                   return node.tls->job() == nullptr && has_all_of(node, nodes_[0]) && has_all_of(nodes_[0], node);
+                   return node.tls->jobs().empty() && has_all_of(node, nodes_[0]) && has_all_of(nodes_[0], node);
                });
     }
     [[nodiscard]] const Node* master(bool is_cut_off) const {
@@ -189,40 +189,44 @@ private:
         }
     }
 
-    void report_later(const Node& node, acme::Report report) {
-        later_.push_back({now_ + 1ms * random_.between(1, 3000), node.id, {node.job, std::move(report)}});
+    void report_later(const Node& node, const AcmeJob& job, acme::Report report) {
+        later_.push_back({now_ + 1ms * random_.between(1, 3000), node.id, {job.serial, std::move(report)}});
     }
 
-    void validate(Node& node, const std::string& host) {
+    void validate(Node& node, const AcmeJob& job, const std::string& token) {
+        const auto& host = job.order.host;
         for (const auto& other : nodes_)
-            expect(!have_talked(node, other) || answers(other, node.token), other, "lacks the challenge");
+            expect(!have_talked(node, other) || answers(other, token), other, "lacks the challenge");
         const auto* asked = master(false);
-        if (host.starts_with("bad") || asked == nullptr || !answers(*asked, node.token)) {
+        if (host.starts_with("bad") || asked == nullptr || !answers(*asked, token)) {
             auto& times = refused_[host];
             times.push_back(now_);
             std::erase_if(times, [this](Time time) { return now_ - time > 1h; });
             expect(!is_whole_ || times.size() <= 5, node, "more than five failed validations in an hour");
-            return report_later(node, acme::Failed{"refused"});
+            return report_later(node, job, acme::Failed{"refused"});
         }
-        report_later(node, acme::Issued{fmt::format("{} {}", host, random_.next()),
-                                        {{host}, "CA", wall(), wall() + kCertificateLife}});
+        report_later(node, job,
+                     acme::Issued{fmt::format("{} {}", host, random_.next()),
+                                  {{host}, "CA", wall(), wall() + kCertificateLife}});
     }
 
-    void run_client(Node& node) {
-        const auto* job = node.tls->job();
-        if (job == nullptr) return;
-        if (std::exchange(node.job, job->serial) != job->serial) {
-            note(node, "orders " + job->order.host);
-            for (const auto& other : nodes_)
-                expect(had_partition_ || !have_talked(node, other) || other.tls->job() == nullptr, node,
-                       "two directors order");
-            node.is_approved = false;
-            node.token = std::to_string(random_.next());
-            if (is_ca_down_ || node.is_cut_off) return report_later(node, acme::Failed{"no answer"});
-            if (job->order.account_key.empty()) node.tls->on_report({node.job, acme::Account{"key"}});
-            report_later(node, acme::Challenge{node.token, "answer"});
-        }
-        if (job->approved != 0 && !std::exchange(node.is_approved, true)) validate(node, job->order.host);
+    void run_client(Node& node, const AcmeJob& job) {
+        const auto [token, is_new] = node.tokens.try_emplace(job.serial);
+        if (job.approved != 0 && !token->second.empty()) validate(node, job, std::exchange(token->second, {}));
+        if (!is_new) return;
+        if (!job.order.certificate.empty()) return report_later(node, job, acme::Advice{wall() + 60});
+        note(node, "orders " + job.order.host);
+        const auto is_same = [&job](const AcmeJob& each) {
+            return each.order.host == job.order.host && each.order.certificate.empty();
+        };
+        for (const auto& other : nodes_)
+            expect(had_partition_ || !have_talked(node, other) || std::ranges::none_of(other.tls->jobs(), is_same),
+                   node, "two directors order");
+        token->second = std::to_string(random_.next());
+        if (is_ca_down_ || node.is_cut_off)
+            return report_later(node, job, acme::Failed{.reason = "no answer", .is_transient = true});
+        if (job.order.account_key.empty()) node.tls->on_report({job.serial, acme::Account{"key"}});
+        report_later(node, job, acme::Challenge{token->second, "answer"});
     }
 
     void step(Node& node) {
@@ -241,7 +245,8 @@ private:
         ++steps_;
         for (const auto& event : events)
             note(node, event.message);
-        run_client(node);
+        for (const auto& job : node.tls->jobs())
+            run_client(node, job);
         const auto files = node.tls->files().texts(config_.services.front());
         const bool has_valid_file = !files.empty() && files.front().pem != "expired";
         expect(!std::exchange(node.had_valid_file, has_valid_file) || has_valid_file, node, "loses its valid file");

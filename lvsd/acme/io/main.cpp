@@ -43,7 +43,7 @@ std::string text_of(const std::string& path) {
     return text.str();
 }
 
-bool write_text(const char* path, std::string_view text) {
+bool write_text(const std::string& path, std::string_view text) {
     return (std::ofstream(path) << text).flush().good();
 }
 
@@ -63,6 +63,15 @@ Result<Command> receive_command() {
     return decode_command(bytes);
 }
 
+// For uacme and `dns_hook`.
+Words environment_of(const Order& order) {
+    if (!order.proxy.empty()) return {kPath, "https_proxy=" + order.proxy};
+    Words out{kPath};
+    for (const char* name : {"https_proxy", "HTTPS_PROXY", "no_proxy", "NO_PROXY"})
+        if (const char* value = std::getenv(name)) out.push_back(fmt::format("{}={}", name, value));
+    return out;
+}
+
 // ---- the hook ---------------------------------------------------------------------------------------------
 
 // Any exit status but 0 declines the challenge. The CA has chosen all words except the first.
@@ -70,7 +79,8 @@ int run_hook(const Words& words) {
     const auto stored = text_of("order");
     const auto command = decode_command({reinterpret_cast<const std::uint8_t*>(stored.data()), stored.size()});
     const auto* order = command ? std::get_if<Order>(&*command) : nullptr;
-    if (order == nullptr || words[1] != (order->dns_hook.empty() ? "http-01" : "dns-01")) return 1;
+    if (order == nullptr || !order->certificate.empty()) return 1;
+    if (words[1] != (order->dns_hook.empty() ? "http-01" : "dns-01")) return 1;
     if ((words[2] != order->host && "*." + words[2] != order->host) || !is_token(words[3]) || !is_token(words[4]))
         return 1;
     if (order->dns_hook.empty())
@@ -78,7 +88,8 @@ int run_hook(const Words& words) {
     auto argv = order->dns_hook;
     argv.insert(argv.end(), words.begin(), words.end());
     static_cast<void>(close_range(kLink, ~0U, 0));
-    ::execve(argv.front().c_str(), exec_words(argv).data(), exec_words({kPath}).data());
+    ::alarm(static_cast<unsigned>(kLongestHook.count()));
+    ::execve(argv.front().c_str(), exec_words(argv).data(), exec_words(environment_of(*order)).data());
     fmt::print(stderr, "cannot run `dns_hook` {}: {}\n", argv.front(), std::strerror(errno));
     return 1;
 }
@@ -104,15 +115,17 @@ bool succeeds(pid_t pid) {
 }
 
 // The error is the output.
-std::expected<void, std::string> run_uacme(const Order& order, const Tools& tools, const char* action,
-                                           const std::string& argument) {
+std::expected<void, std::string> run_uacme(const Order& order, const Tools& tools, const Words& words) {
     Words argv{kUacme,  "--yes",      "--type",        "EC",     "--confdir",
-               "state", "--acme-url", order.directory, "--hook", path_of(tools.hook),
-               "--",    action};
-    if (!argument.empty()) argv.push_back(argument);
-    Words environment{kPath};
-    if (!tools.ca_file.empty())
-        environment.insert(environment.end(), {"LD_PRELOAD=" + path_of(tools.library), "LVSD_CA_FILE=authorities"});
+               "state", "--acme-url", order.directory, "--hook", path_of(tools.hook)};
+    auto environment = environment_of(order);
+    environment.push_back("LD_PRELOAD=" + path_of(tools.library));
+    if (!tools.ca_file.empty()) environment.emplace_back("LVSD_CA_FILE=authorities");
+    if (!order.binding.empty()) {
+        argv.emplace_back("--eab=hidden");
+        environment.push_back("LVSD_BINDING=" + order.binding);
+    }
+    std::ranges::remove_copy(words, std::back_inserter(argv), std::string());
     const Fd output(::memfd_create("output", MFD_CLOEXEC));
     const pid_t pid = output ? ::fork() : -1;
     if (pid < 0) return std::unexpected(fmt::format("cannot start uacme: {}", std::strerror(errno)));
@@ -134,16 +147,41 @@ std::expected<void, std::string> run_uacme(const Order& order, const Tools& tool
 // `uacme new` fails if the account exists, and `uacme update` fails if it does not.
 std::expected<void, std::string> open_account(const Order& order, const Tools& tools) {
     if (!order.account_key.empty()) {
-        auto updated = run_uacme(order, tools, "update", order.email);
+        auto updated = run_uacme(order, tools, {"--", "update", order.email});
         if (updated || !updated.error().contains("no account associated")) return updated;
     }
-    auto made = run_uacme(order, tools, "new", order.email);
+    auto made = run_uacme(order, tools, {"--", "new", order.email});
     if (made && order.account_key.empty()) send_report(Account{text_of(kAccountKey)});
     return made;
 }
 
+std::expected<void, std::string> issue(const Order& order, const Tools& tools) {
+    if (auto opened = open_account(order, tools); !opened) return opened;
+    return run_uacme(order, tools, {"--", "issue", order.host});
+}
+
+std::string folder_of(const std::string& host) {
+    return host.starts_with("*.") ? host.substr(2) : host;
+}
+
+// uacme reads the renewal information only on its way to an order. It gets a key that has no account, so it stops there.
+Report inquire(const Order& order, const Tools& tools) {
+    if (!text_of(kUacme).contains("renewalInfo")) return Failed{"this uacme reads no renewal information"};
+    const auto folder = "state/" + folder_of(order.host);
+    if (::mkdir(folder.c_str(), 0700) != 0 || !write_text(folder + "/cert.pem", order.certificate) ||
+        !write_text(kAccountKey, order.certificate))
+        return Failed{"cannot write to /tmp"};
+    const auto done = run_uacme(order, tools, {"--verbose", "--no-ocsp", "--days=1", "--", "issue", order.host});
+    if (const auto advice = advice_in(done ? "" : done.error())) return *advice;
+    return Failed{"the CA gives no renewal information"};
+}
+
+Failed local_failure(const std::string& reason) {
+    return {.reason = plain_text(reason), .is_transient = true};
+}
+
 Report read_issued(const std::string& host) {
-    const auto name = host.starts_with("*.") ? host.substr(2) : host;
+    const auto name = folder_of(host);
     // The key comes first, so that no key in the answer of the CA can take its place.
     auto text = text_of("state/private/" + name + "/key.pem") + text_of("state/" + name + "/cert.pem");
     if (text.size() > kMaxMessage / 2) return Failed{"the CA sent a chain of more than 16 KiB"};
@@ -156,25 +194,34 @@ Report read_issued(const std::string& host) {
     return Issued{std::move(text), std::move(info)};
 }
 
-Report carry_out(const Order& order, const Tools& tools) {
+Report carry_out(Order order, const Tools& tools) {
     if (!tools.ca_file.empty() && tools.authorities.empty())
-        return Failed{plain_text("cannot read `ca_file` " + tools.ca_file)};
-    if (!tools.ca_file.empty() && !tools.library) return Failed{"cannot open lvsd-acme-ca.so"};
+        return local_failure("cannot read `ca_file` " + tools.ca_file);
+    if (!tools.library) return local_failure("cannot open lvsd-acme-preload.so");
     const auto bytes = encode(Command(order));
     const bool is_prepared = ::mkdir("state", 0700) == 0 && ::mkdir("state/private", 0700) == 0 &&
                              write_text("order", std::string(bytes.begin(), bytes.end())) &&
                              write_text("authorities", tools.authorities) &&
                              (order.account_key.empty() || write_text(kAccountKey, order.account_key));
-    if (!is_prepared) return Failed{"cannot write to /tmp"};
-    auto done = open_account(order, tools);
-    if (done) done = run_uacme(order, tools, "issue", order.host);
-    return done ? read_issued(order.host) : failure_in(done.error());
+    if (!is_prepared) return local_failure("cannot write to /tmp");
+    if (!order.certificate.empty()) return inquire(order, tools);
+    auto done = issue(order, tools);
+    if (!done && !order.account_key.empty() && is_account_closed(done.error())) {
+        order.account_key.clear();
+        ::unlink(kAccountKey);
+        done = issue(order, tools);
+    }
+    if (done) return read_issued(order.host);
+    Response last;
+    std::ifstream("response") >> last.status >> last.retry_after;
+    return failure_in(done.error(), last);
 }
 
 Report serve(const WorkerArguments& arguments, const std::string& ca_file) {
     static_cast<void>(close_range(kLink + 1, ~0U, 0));
     std::error_code ignored;
-    const auto library = std::filesystem::read_symlink("/proc/self/exe", ignored).replace_filename("lvsd-acme-ca.so");
+    const auto library =
+        std::filesystem::read_symlink("/proc/self/exe", ignored).replace_filename("lvsd-acme-preload.so");
     const Tools tools{Fd(::open("/proc/self/exe", O_RDONLY)), Fd(::open(library.c_str(), O_RDONLY)), ca_file,
                       ca_file.empty() ? "" : text_of(ca_file)};
     const auto dropped = drop_privileges(arguments.identity, arguments.parent);
@@ -185,7 +232,7 @@ Report serve(const WorkerArguments& arguments, const std::string& ca_file) {
     const auto command = receive_command();
     if (!command || !std::holds_alternative<Order>(*command)) return Failed{"lvsd-acme got no order; restart lvsd"};
     char folder[] = "/tmp/lvsd-acme-XXXXXX";
-    if (::mkdtemp(folder) == nullptr || ::chdir(folder) != 0) return Failed{"cannot make a folder in /tmp"};
+    if (::mkdtemp(folder) == nullptr || ::chdir(folder) != 0) return local_failure("cannot make a folder in /tmp");
     auto report = carry_out(std::get<Order>(*command), tools);
     std::filesystem::remove_all(folder, ignored);
     return report;

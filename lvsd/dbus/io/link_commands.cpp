@@ -41,6 +41,7 @@ struct Permission {
     Request operator()(const Apply& c) const { return {kMayApply, "apply", c.path}; }
     Request operator()(const Rollback& c) const { return {kMayApply, "rollback", std::to_string(c.number)}; }
     Request operator()(const Confirm&) const { return {kMayApply, "confirm", ""}; }
+    Request operator()(const RenewCertificates& c) const { return {kMayApply, "renew", c.host}; }
     Request operator()(const OverrideServer& c) const {
         return {kMayOverride, std::string(to_string(c.action)), c.target};
     }
@@ -248,6 +249,7 @@ std::vector<sd_bus_vtable> manager_commands() {
             command_row<read_apply>("Apply", "sa{sv}", "path\0options\0json\0"),
             command_row<read_rollback>("Rollback", "ua{sv}", "number\0options\0json\0"),
             command_row<without_arguments<Confirm>>("Confirm", "", "json\0"),
+            command_row<with_text<RenewCertificates>>("RenewCertificates", "s", "host\0json\0"),
             command_row<read_reload>("Reload", "", "json\0"),
             command_row<read_override_server>("OverrideServer", "ssa{sv}", "target\0action\0options\0json\0"),
             command_row<read_add_server>("AddServer", "sa{sv}", "target\0options\0json\0"),

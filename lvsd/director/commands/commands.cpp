@@ -24,12 +24,13 @@ constexpr bool kIsReload = requires(Reloader& reloader, const C& command) {
 }  // namespace
 
 Commands::Commands(RunningConfig& config, ClusterAgent& cluster, HandoffWriter& handoff, Reloader& reloader,
-                   VirtualRouters& routers, AnnouncedRoutes& routes, WitnessAgent& witness, Output& out)
+                   VirtualRouters& routers, AnnouncedRoutes& routes, WitnessAgent& witness, TlsAgent& tls, Output& out)
     : engine_(config.engine()),
       reloader_(reloader),
       routers_(routers),
       routes_(routes),
       witness_(witness),
+      tls_(tls),
       out_(out),
       cluster_requests_(cluster, config.files()),
       servers_(config, cluster, cluster_requests_, handoff, out) {}
@@ -56,6 +57,8 @@ void Commands::run([[maybe_unused]] Time now, const Call& call, const C& command
         routes_.run(now, call, command);
     else if constexpr (kRuns<WitnessAgent, C>)
         witness_.run(now, call, command);
+    else if constexpr (kRuns<TlsAgent, C>)
+        tls_.run(now, call, command);
     else if constexpr (std::same_as<C, dbus::ClusterInit>)
         cluster_requests_.run(now, call.id, command, engine_.config(), call.addresses, out_.effects());
     else if constexpr (!kIsReload<C>)

@@ -11,13 +11,14 @@
 #include "lvsd/director/addresses/witness_agent.hpp"
 #include "lvsd/director/commands/server_commands.hpp"
 #include "lvsd/director/reload/reloader.hpp"
+#include "lvsd/director/tls/tls_agent.hpp"
 
 namespace lvs::director {
 
 class Commands final : public Part {
 public:
     Commands(RunningConfig& config, ClusterAgent& cluster, HandoffWriter& handoff, Reloader& reloader,
-             VirtualRouters& routers, AnnouncedRoutes& routes, WitnessAgent& witness, Output& out);
+             VirtualRouters& routers, AnnouncedRoutes& routes, WitnessAgent& witness, TlsAgent& tls, Output& out);
 
     void on_request(Request request);
     void on_message(Time now, const cluster::Envelope& envelope) { servers_.on_message(now, envelope); }
@@ -39,6 +40,7 @@ private:
     VirtualRouters& routers_;
     AnnouncedRoutes& routes_;
     WitnessAgent& witness_;
+    TlsAgent& tls_;
     Output& out_;
     ClusterRequests cluster_requests_;
     ServerCommands servers_;

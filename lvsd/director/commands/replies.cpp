@@ -197,6 +197,10 @@ Answer router_answer(const std::string& router, const std::string& action, bool 
     return {json::serialize(json::object{{"router", router}, {"action", action}, {"stored", is_stored}})};
 }
 
+Answer renewal_answer(const std::vector<std::string>& hosts) {
+    return {json::serialize(json::object{{"action", "renew"}, {"hosts", json::array(hosts.begin(), hosts.end())}})};
+}
+
 Answer member_answer(const std::string& action, bool is_stored) {
     return {json::serialize(json::object{{"action", action}, {"stored", is_stored}})};
 }

@@ -29,6 +29,7 @@ using dbus::ErrorName;
 [[nodiscard]] dbus::Answer rollout_answer(const dbus::Answer& plan, const cluster::Rollout& rollout);
 [[nodiscard]] dbus::Answer override_answer(const std::vector<engine::ServerId>& servers, bool is_stored);
 [[nodiscard]] dbus::Answer router_answer(const std::string& router, const std::string& action, bool is_stored);
+[[nodiscard]] dbus::Answer renewal_answer(const std::vector<std::string>& hosts);
 [[nodiscard]] dbus::Answer member_answer(const std::string& action, bool is_stored);
 
 // `target` is "SERVICE/SERVER", or "SERVER" for that server in every service. SERVER is an address or a host name.

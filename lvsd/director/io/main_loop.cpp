@@ -2,6 +2,7 @@
 #include "lvsd/director/io/main_loop.hpp"
 
 #include <fmt/core.h>
+#include <sys/file.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -67,6 +68,7 @@ MainLoop::MainLoop(asio::io_context& io, const Options& options)
       links_(io, options, callbacks(), [this] { return read_own_state(); }),
       operators_(io, options, stats_, publisher_, callbacks(), [this](bool is_screen) { refresh(is_screen); }) {
     readings_.daemon.hostname = host_name();
+    readings_.daemon.state_dir = options.state_dir;
     readings_.daemon.pid = static_cast<std::uint32_t>(::getpid());
     readings_.daemon.started = wall_now();
 }
@@ -91,6 +93,9 @@ Result<void> MainLoop::start(config::Loaded loaded) {
 Result<void> MainLoop::open_bus(const model::Config& config) {
     if (auto made = make_folder(std::filesystem::path(options_.socket_path).parent_path(), 0755); !made) return made;
     if (auto made = make_folder(options_.state_dir, 0755); !made) return made;
+    state_lock_ = open_without_waiting(options_.state_dir);
+    if (::flock(state_lock_.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        return fail(std::errc::device_or_resource_busy, "`lvsctl restore` is writing " + options_.state_dir);
     if (auto listening = operators_.listen(options_.socket_path); !listening) return listening;
     state::Snapshot first;  // a D-Bus connection keeps the set of properties that it started with
     first.server_traffic = readings_.server_traffic = config.metrics.server_traffic;

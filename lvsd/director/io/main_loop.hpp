@@ -55,6 +55,7 @@ private:
 
     asio::io_context& io_;
     Options options_;
+    Fd state_lock_;  // `lvsctl restore` needs the state directory for itself
     asio::steady_timer timer_;
     asio::signal_set signals_;
     bool is_awake_ = false;     // a turn is planned

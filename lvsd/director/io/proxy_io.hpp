@@ -32,7 +32,7 @@ public:
     }
     void set_moves(const proxy::Moves& moves) override { manager_.set_moves(moves); }
     void set_ticket_secrets(const std::vector<std::string>& secrets) override { manager_.set_ticket_secrets(secrets); }
-    void reconcile_acme(const AcmeJob* job) override { acme_.reconcile(job); }
+    void reconcile_acme(const std::vector<AcmeJob>& jobs) override { acme_.reconcile(jobs); }
     void carry_out(const KillOrphanedProxies& orphans) override;
     void detach_proxy() override;
     void stop_proxy() override;

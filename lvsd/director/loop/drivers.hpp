@@ -52,7 +52,7 @@ public:
     virtual void update_pools(const std::vector<proxy::Service>& services, const proxy::PoolChanges& changes) = 0;
     virtual void set_moves(const proxy::Moves& moves) = 0;  // asks for a turn when Observed::open_connections changes
     virtual void set_ticket_secrets(const std::vector<std::string>& secrets) = 0;
-    virtual void reconcile_acme(const AcmeJob* job) = 0;  // null: there is no order
+    virtual void reconcile_acme(const std::vector<AcmeJob>& jobs) = 0;
     virtual void carry_out(const KillOrphanedProxies& orphans) = 0;
     virtual void detach_proxy() = 0;  // the workers finish their connections
     virtual void stop_proxy() = 0;

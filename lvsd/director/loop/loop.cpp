@@ -106,7 +106,7 @@ void Loop::reconcile_running(const Generations& next) {
     if (next.checks != applied_.checks) drivers_.checks.reconcile_checks(desired_.checks.value, global);
     if (next.ticket_secrets != applied_.ticket_secrets)
         drivers_.proxy.set_ticket_secrets(desired_.ticket_secrets.value);
-    drivers_.proxy.reconcile_acme(desired_.tls->job());
+    drivers_.proxy.reconcile_acme(desired_.tls->jobs());
     if (next.proxy != applied_.proxy) reconcile_proxy();
     if (next.moves != applied_.moves) drivers_.proxy.set_moves(desired_.moves.value);
     if (next.masters != applied_.masters) drivers_.addresses.set_masters(desired_.masters.value);
@@ -174,7 +174,7 @@ void Loop::stop_drivers() {
     drivers_.handoff.reconcile_warden(std::nullopt);
     drivers_.links.stop_links(!ending.is_restart && !ending.detaches);
     drivers_.files.stop_watching();
-    drivers_.proxy.reconcile_acme(nullptr);
+    drivers_.proxy.reconcile_acme({});
     drivers_.operators.flush_events();
     drivers_.proxy.stop_proxy();
     if (!ending.is_restart) drivers_.proxy.kill_former_proxies();

@@ -95,7 +95,7 @@ std::size_t CertificateFiles::count_hosts(const proxy::CertificateInfo& info) co
 }
 
 Grade CertificateFiles::grade_of(const proxy::CertificateInfo& info, bool is_self_signed) const {
-    if (now_ < info.begins || now_ > info.expires) return Grade::invalid;
+    if (!is_valid_at(info, now_)) return Grade::invalid;
     if (!is_self_signed) return Grade::issued;
     return hosts_.empty() || count_hosts(info) != 0 ? Grade::self_signed : Grade::placeholder;
 }
@@ -122,12 +122,15 @@ void CertificateFiles::update_faults() {
         add(path, fmt::format("the file is gone, and {} has no other; lvsd still uses its text", name));
 }
 
-std::set<std::string> CertificateFiles::names(const model::VirtualService& service) const {
+std::set<std::string> CertificateFiles::names(const model::VirtualService& service, Validity validity) const {
+    constexpr std::int64_t kWeek = std::int64_t{7} * 86400;
     std::set<std::string> out;
-    for (const auto& pattern : service.certificates)
-        if (const auto found = found_.find(pattern); found != found_.end())
-            for (const auto& path : found->second)
-                out.insert(files_.at(path).info.names.begin(), files_.at(path).info.names.end());
+    for (const auto& path : usable_paths(service)) {
+        const auto& info = files_.at(path).info;
+        const auto margin = validity == Validity::lasting ? std::min((info.expires - info.begins) / 10, kWeek) : 0;
+        if (is_valid_at(info, now_) && is_valid_at(info, now_ + margin))
+            out.insert(info.names.begin(), info.names.end());
+    }
     return out;
 }
 

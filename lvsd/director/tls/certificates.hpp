@@ -33,6 +33,10 @@ enum class Grade : std::uint8_t {
 // Whether the certificate has this name, or its wildcard.
 [[nodiscard]] bool has_name(const proxy::CertificateInfo& info, const std::string& name);
 
+[[nodiscard]] inline bool is_valid_at(const proxy::CertificateInfo& info, std::int64_t wall) {  // seconds since 1970
+    return info.begins <= wall && wall <= info.expires;
+}
+
 class CertificateFiles {
 public:
     struct File {
@@ -57,8 +61,10 @@ public:
     // The usable texts of a service, in the order of its patterns and then by name. No file takes a name, or the first
     // place, from one of a higher grade whose director lacks it.
     [[nodiscard]] std::vector<proxy::CertificateText> texts(const model::VirtualService& service) const;
-    [[nodiscard]] std::set<std::string> names(const model::VirtualService& service) const;  // the host names in them
-    [[nodiscard]] const std::map<std::string, File>& files() const { return files_; }       // by path
+    // The host names in the valid ones. A lasting one also has a week left, or a tenth of its life.
+    enum class Validity : std::uint8_t { present, lasting };
+    [[nodiscard]] std::set<std::string> names(const model::VirtualService& service, Validity validity) const;
+    [[nodiscard]] const std::map<std::string, File>& files() const { return files_; }  // by path
     // The names of the services that end TLS and had no certificate, or only expired ones, at the last read. A service
     // with `acme` is never among them.
     [[nodiscard]] std::set<std::string> services_without(const model::Config& config) const;

@@ -26,6 +26,8 @@ struct TlsFacts {
     std::set<std::uint64_t> removed{};                 // by the operator
 
     [[nodiscard]] bool reaches(std::uint64_t director) const { return std::ranges::count(connected, director) != 0; }
+    // The CA asks the master, which does not get the challenges of a director without a link.
+    [[nodiscard]] bool reaches_master() const { return is_master || !connected.empty(); }
     friend bool operator==(const TlsFacts&, const TlsFacts&) = default;
 };
 

@@ -17,23 +17,27 @@ constexpr std::uint16_t kHttpsPort = 443;
 
 std::uint64_t tls_generation(const cluster::ReplicatedSet& set) {
     return std::max({set.generation<SharedFile>(), set.generation<TicketKey>(), set.generation<AcmeAttempt>(),
-                     set.generation<AcmeChallenge>(), set.generation<AcmeCertificate>()});
+                     set.generation<AcmeChallenge>(), set.generation<AcmeCertificate>(),
+                     set.generation<AcmeAccount>()});
 }
 
 // The time until a certificate becomes valid or expires, and kTlsPoll at most.
 Duration until_next_date(const cluster::ReplicatedSet& set, std::int64_t wall) {
     auto out = std::chrono::floor<std::chrono::seconds>(kTlsPoll);
-    for (const auto& item : set.all<SharedFile>())
+    const auto consider = [&](const auto& item) {
         for (const auto date : {item.value.info.begins, item.value.info.expires})
             if (date >= wall) out = std::min(out, std::chrono::seconds(date - wall));
+    };
+    std::ranges::for_each(set.all<SharedFile>(), consider);
+    std::ranges::for_each(set.all<AcmeCertificate>(), consider);
     return std::max(out, std::chrono::seconds(1));  // it is still valid in the second `expires`
 }
 
-// The hosts that need ACME because no file of their service covers them.
-std::vector<std::string> hosts_to_order(const model::Acme& acme, const model::VirtualService& service,
-                                        const CertificateFiles& files) {
+// The hosts of a service with `acme` that none of its files covers.
+std::vector<std::string> uncovered_hosts(const model::Acme& acme, const model::VirtualService& service,
+                                         const CertificateFiles& files, CertificateFiles::Validity validity) {
     auto out = model::acme_hosts(acme, service);
-    const auto names = out.empty() ? std::set<std::string>() : files.names(service);
+    const auto names = out.empty() ? std::set<std::string>() : files.names(service, validity);
     std::erase_if(out,
                   [&names](const auto& host) { return names.contains(host) || names.contains(wildcard_of(host)); });
     return out;
@@ -109,6 +113,16 @@ void Tls::on_report(AcmeReported reported) {
     deadline_ = Time{};
 }
 
+std::vector<std::string> Tls::renew(cluster::ReplicatedSet& set, const std::string& name) {
+    std::vector<std::string> out;
+    for (const auto& each : orders_.shown())
+        if (name.empty() || normalise_pattern(name) == each.names.front()) out.push_back(each.names.front());
+    for (const auto& host : out)
+        orders_.renew(set, host);
+    deadline_ = Time{};
+    return out;
+}
+
 void Tls::offer(Time now, cluster::ReplicatedSet& set, const CertificateFiles& candidate) {
     files_.offer(now, set, facts_, candidate);
     deadline_ = Time{};
@@ -124,13 +138,17 @@ bool Tls::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, TlsFa
     files_.update(now, wall, set, facts_, local);
     std::set<std::string> hosts;
     for (const auto& service : config.services)
-        for (auto& host : hosts_to_order(config.acme, service, files()))
+        for (auto& host : uncovered_hosts(config.acme, service, files(), CertificateFiles::Validity::lasting))
             hosts.insert(std::move(host));
     orders_.configure(config.acme, std::move(hosts));
     orders_.update(now, wall, set, facts_, events);
     tickets_.update(now, set, facts_, ends_tls);
     describe(events);
-    served_.set(served_names(config, files()));
+    auto served = served_names(config, files());
+    for (const auto& service : config.services)
+        for (const auto& host : hosts_served_by_acme(config.acme, service))
+            served = mixed(served + hash_of(service.name + ' ' + host));
+    served_.set(served);
     seen_ = tls_generation(set);
     const bool was_used = std::exchange(is_used_, ends_tls || seen_ != 0);
     deadline_ = is_used_ ? std::min(orders_.deadline(), now + until_next_date(set, wall)) : Time::max();
@@ -182,13 +200,31 @@ void Tls::add_problems(state::Problems& out) const {
     add_error(out, state::Cause::acme, orders_.failure());
 }
 
+// A file that is about to expire gives way only to a valid certificate.
+std::vector<std::string> Tls::hosts_served_by_acme(const model::Acme& acme,
+                                                   const model::VirtualService& service) const {
+    auto out = uncovered_hosts(acme, service, files(), CertificateFiles::Validity::lasting);
+    const auto without_file = uncovered_hosts(acme, service, files(), CertificateFiles::Validity::present);
+    std::erase_if(out, [&](const std::string& host) {
+        if (orders_.has_valid(host)) return false;
+        return !orders_.text_of(host) || std::ranges::count(without_file, host) == 0;
+    });
+    return out;
+}
+
 std::vector<proxy::Service> Tls::complete(std::vector<proxy::Service> services, const model::Config& config) const {
     if (std::ranges::none_of(config.services, &model::VirtualService::acme)) return services;
     for (const auto& each : config.services) {
         const auto service = each.acme ? std::ranges::find(services, each.name, &proxy::Service::name) : services.end();
         if (service == services.end()) continue;
-        for (const auto& host : hosts_to_order(config.acme, each, files()))
-            if (const auto text = orders_.text_of(host)) service->tls.certificates.push_back({text->text, {host}});
+        const auto hosts = hosts_served_by_acme(config.acme, each);
+        auto& texts = service->tls.certificates;
+        const auto is_taken = [&hosts](const std::string& name) { return std::ranges::count(hosts, name) != 0; };
+        std::erase_if(texts, [&](const auto& file) { return !file.names.empty() && std::ranges::all_of(file.names, is_taken); });
+        for (auto& file : texts)
+            std::erase_if(file.names, is_taken);
+        for (const auto& host : hosts)
+            texts.push_back({orders_.text_of(host)->text, {host}});
     }
     if (auto own = challenge_service(config); !own.addresses.empty()) services.push_back(std::move(own));
     for (auto& service : services)

@@ -26,6 +26,8 @@ public:
     void on_reload(Time now, MissingFiles missing = MissingFiles::remove);  // also for the first configuration
     void on_files() { deadline_ = Time{}; }                                 // the local files have changed
     void on_report(AcmeReported reported);
+    // Orders the certificate of this host again, or all for "". Returns the hosts; empty: ACME has no such host.
+    std::vector<std::string> renew(cluster::ReplicatedSet& set, const std::string& name);
     // Shares the files of a configuration before the other directors plan it.
     void offer(Time now, cluster::ReplicatedSet& set, const CertificateFiles& candidate);
     // Cheap unless something has changed. Returns whether the status may be different now.
@@ -46,12 +48,15 @@ public:
         return texts_.generation + served_.generation + challenges_.generation + faults_.generation;
     }
     [[nodiscard]] const std::vector<std::string>& ticket_secrets() const { return tickets_.secrets(); }
-    [[nodiscard]] const AcmeJob* job() const { return orders_.job(); }
+    [[nodiscard]] const std::vector<AcmeJob>& jobs() const { return orders_.jobs(); }
+    [[nodiscard]] const TlsFacts& facts() const { return facts_; }
     [[nodiscard]] const std::vector<state::Certificate>& shown() const { return shown_; }
     [[nodiscard]] std::map<std::string, state::WallTime> expiries() const;  // by file, or by "acme:HOST"
     void add_problems(state::Problems& out) const;
 
 private:
+    [[nodiscard]] std::vector<std::string> hosts_served_by_acme(const model::Acme& acme,
+                                                                const model::VirtualService& service) const;
     void describe(std::vector<events::Event>& events);
 
     SharedFiles files_;

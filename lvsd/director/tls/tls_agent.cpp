@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/director/commands/replies.hpp"
+
 namespace lvs::director {
 
 TlsAgent::TlsAgent(std::string seed, CertificateFiles& local, const engine::Engine& engine, ClusterAgent& cluster,
@@ -23,6 +25,18 @@ void TlsAgent::offer(Time now, const CertificateFiles& candidate) {
 
 CertificateFiles TlsAgent::preview(const CertificateFiles& candidate, MissingFiles missing) const {
     return tls_.preview(cluster_.replica().shared(), candidate, missing);
+}
+
+void TlsAgent::run(Time /*now*/, const Call& call, const dbus::RenewCertificates& command) {
+    if (!tls_.facts().reaches_master())
+        return out_.refuse(call.id, ErrorName::unreachable,
+                           "this director is no master and reaches no other member; run the command on the master");
+    const auto hosts = tls_.renew(cluster_.replica().shared(), command.host);
+    if (hosts.empty())
+        return out_.refuse(call.id, ErrorName::invalid_argument,
+                           "lvsd orders no certificate" + (command.host.empty() ? "" : " for " + command.host) +
+                               "; `lvsctl certificates` lists those by ACME. To renew a file, replace it");
+    out_.add(Reply{call.id, renewal_answer(hosts)});
 }
 
 void TlsAgent::update(Time now, const Observed& observed, bool has_rollout) {

@@ -23,6 +23,7 @@ public:
     void offer(Time now, const CertificateFiles& candidate);  // before the other directors plan its configuration
     // The files that would be in use after a reload.
     [[nodiscard]] CertificateFiles preview(const CertificateFiles& candidate, MissingFiles missing) const;
+    void run(Time now, const Call& call, const dbus::RenewCertificates& command);
     void update(Time now, const Observed& observed, bool has_rollout);
 
     [[nodiscard]] const Tls& state() const { return tls_; }

@@ -273,14 +273,14 @@ const Certificates::Group& Certificates::group_of(std::string_view name) const {
     return found == by_name_.end() ? none : found->second;
 }
 
-// The best one first.
+// The best one first. A valid wildcard comes before an invalid certificate with the name itself.
 std::vector<const Certificate*> Certificates::candidates(const char* server_name) const {
     const auto name = normalise_host(server_name == nullptr ? "" : server_name).value_or("");
     std::array groups{&group_of(name), &group_of(wildcard_of(name))};
     if (const auto& names = all_.front().text.names; groups[0]->empty() && groups[1]->empty())
         groups = {&defaults_, names.empty() ? &defaults_ : &group_of(names.front())};
     const auto rank = [now = std::time(nullptr)](const Certificate* each) {
-        return std::pair(each->info.expires < now, is_rsa(*each));
+        return std::pair(each->info.expires < now || each->info.begins > now, is_rsa(*each));
     };
     std::vector<const Certificate*> out;
     for (const auto* group : groups) {
@@ -293,6 +293,7 @@ std::vector<const Certificate*> Certificates::candidates(const char* server_name
         }
         std::ranges::stable_sort(out.begin() + begin, out.end(), {}, rank);
     }
+    std::ranges::stable_sort(out, {}, [&rank](const Certificate* each) { return rank(each).first; });
     return out;
 }
 

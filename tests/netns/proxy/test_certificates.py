@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Certificates and TLS sessions on a pair of directors: shared files, ticket keys, and ACME with Pebble."""
 
+import http.server
 import json
 import os
+import re
 import signal
 import ssl
 import tempfile
+import threading
 import time
 from pathlib import Path
 
@@ -13,7 +16,7 @@ import pytest
 
 from _tls import Client, Pebble, self_signed
 from labkit import routers
-from labkit.director import Director, make_members
+from labkit.director import Director, Member, make_members
 from labkit.guides.networks import ONE_NETWORK
 from labkit.guides.page import text_of
 from labkit.guides.reader import Reader
@@ -113,6 +116,16 @@ def test_the_last_file_on_any_director_counts_on_both(cluster):
     assert client.certificate(WWW) == shorter
 
 
+def test_an_expired_file_takes_no_client_from_a_valid_wildcard(cluster):
+    node, file = cluster["d1"], cluster["d1"].directory / "tls" / f"{WWW}.pem"
+    wildcard = put_file(node, "*.example.org")
+    put_file(node, WWW)
+    file.write_text(node.run(["sh", "-ec", 'openssl x509 -in "$0" -key "$0" -days 0; openssl pkey -in "$0"', file]).stdout)
+    director = start(cluster, "d1", service(OWN_FILES))
+    wait_for(lambda: "has expired" in director.log(), 20, "the file has expired")
+    assert wait_for(lambda: Client(cluster["c1"], VIP).certificate(WWW), 20, "a response") == wildcard
+
+
 def test_an_apply_needs_the_file_only_where_it_runs(cluster):
     first, second = make_members([cluster["d1"], cluster["d2"]], "")
     put_file(first.node, WWW)
@@ -189,12 +202,88 @@ def test_a_reload_gets_a_wildcard_by_the_hook(cluster):
 
 
 @pytest.mark.long
-def test_a_ca_that_is_down_is_an_alert_and_a_restart_does_not_ask_again(cluster):
+def test_a_ca_that_is_down_is_an_alert(cluster):
     pebble = Pebble(cluster["c1"], VIP)
     pebble.process.stop(signal.SIGKILL)
     first, second = start_pair(cluster, acme(pebble))
     wait_for(lambda: pebble.directory in alerts(second).get("acme", ""), 40, "the backup has the alert")
     assert "self-check" not in alerts(first) and first.log().count("certificate-failed") == 1
-    first.restart()
-    routers.wait_resumed(first)
-    assert 30 < listed(first)[WWW]["next_order_us"] / 1e6 - time.time() < 62 and not first.children("lvsd-acme")
+
+
+def start_alone(cluster, text):
+    director = Member(cluster["d1"], routers.config(150, more=text)).start()
+    director.wait_routers("master")
+    return director
+
+
+def test_retry_after_outlives_a_restart_but_not_a_change_of_the_settings(cluster):
+    class Busy(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.wfile.write(f"HTTP/1.1 503 Busy\r\nRetry-After: {pauses.pop(0)}\r\nContent-Length: 0\r\n\r\n".encode())
+
+    pebble, pauses, context = Pebble(cluster["c1"], VIP), [2, 7200], ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(pebble.ca_file)
+    with cluster["c1"].in_namespace(lambda: http.server.HTTPServer(("127.0.0.1", 0), Busy, bind_and_activate=False)) as busy:
+        busy.socket = context.wrap_socket(busy.socket, server_side=True)
+        busy.socket.bind(("0.0.0.0", 14001))
+        busy.server_activate()
+        threading.Thread(target=lambda: [busy.handle_request() for _ in range(2)], daemon=True).start()
+        director = start_alone(cluster, acme(pebble).replace(":14000", ":14001"))
+        wait_for(lambda: director.log().count("certificate-failed") == 2, 40, "the second attempt")
+    director.restart()
+    assert 7100 < wait_for(lambda: listed(director), 20, "the list")[WWW]["next_order_us"] / 1e6 - time.time() < 7202
+    director.accept(director.config.read_text().replace(":14001", ":14000"))
+    wait_for(lambda: listed(director)[WWW]["expires_us"], 40, "a certificate")
+
+
+def test_a_proxy_and_an_external_account_leak_no_secret(cluster, tmp_path):
+    node, key = cluster["d2"], "c2VjcmV0" * 6
+    pebble = Pebble(cluster["c1"], VIP, externalAccountBindingRequired=True, externalAccountMACKeys={"kid-1": key})
+    (tmp_path / "proxy.conf").write_text("Port 3128\nBasicAuth lvsd sesame\n")
+    (tmp_path / "eab.key").write_text(key + "\n")
+    proxy = node.start("proxy", ["tinyproxy", "-d", "-c", tmp_path / "proxy.conf"])
+    cluster["d1"].run(["iptables", "-A", "OUTPUT", "-p", "tcp", "--dport", "14000", "-j", "DROP"])
+    director = start_alone(cluster, acme(pebble, keys=f'proxy = "http://lvsd:sesame@{node.address()}:3128"'))
+    assert "set `eab_key_id`" in director.refusal("certificates", "renew", "--wait")
+    proxy.send(signal.SIGSTOP)
+    director.accept(director.config.read_text().replace("[acme]", f'[acme]\neab_key_id = "kid-1"\neab_key_file = "{tmp_path}/eab.key"'))
+    public = wait_for(lambda: node.run(["pgrep", "-af", "^/usr/bin/uacme.*--eab"], check=False).stdout, 20, "uacme runs")
+    assert "an order is running" in director.lvsctl("certificates").stdout
+    proxy.send(signal.SIGCONT)
+    wait_for(lambda: listed(director)[WWW]["expires_us"], 40, "a certificate")
+    assert not re.search(f"{key}|sesame", public + director.log() + json.dumps(director.status()))
+
+
+def run_uacme(pebble, director, folder, *words):
+    """With the account of the director."""
+    (folder / "private").mkdir()
+    index = (director.state / "cluster/index").read_bytes()
+    (folder / "private/key.pem").write_bytes(re.search(rb"-----BEGIN.*?-----END[ A-Z]+-----\n", index, re.S)[0])
+    pebble.node.run(["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/ssl/certs/ca-certificates.crt && exec "$@"', pebble.ca_file,
+                     "uacme", "--acme-url", pebble.directory, "--confdir", folder, *words])
+
+
+def test_renew_replaces_one_certificate_even_with_a_deactivated_account(cluster, tmp_path):
+    pebble = Pebble(cluster["c1"], VIP)
+    client, director = Client(cluster["c1"], VIP, root=pebble.root()), start_alone(cluster, acme(pebble, (WWW, SHOP)))
+    www, shop = (wait_for(lambda: client.certificate(host), 40, host) for host in (WWW, SHOP))
+    assert "orders no certificate for a.test" in director.refusal("certificates", "renew", "a.test")
+    run_uacme(pebble, director, tmp_path, "deactivate")
+    assert director.lvsctl("certificates", "renew", "--wait", WWW).stdout == f"{WWW} has a new certificate.\n"
+    wait_for(lambda: client.certificate(WWW) not in (None, www), 10, "clients get it")
+    assert client.certificate(SHOP) == shop
+    assert director.json("certificates", "renew", "--wait") == {"action": "renew", "hosts": [SHOP, WWW], "changed": True}
+    assert (pebble.count("POST /order-plz"), pebble.process.output().count("accounts in memory")) == (5, 2)
+
+
+def test_a_revoked_certificate_is_renewed_by_the_renewal_information(cluster, tmp_path):
+    if "--no-ari" not in cluster["c1"].run(["uacme", "--help"], check=False).stderr:
+        pytest.skip("it needs uacme and Pebble of Debian 13")
+    pebble = Pebble(cluster["c1"], VIP)
+    client, director = Client(cluster["c1"], VIP, root=pebble.root()), start_alone(cluster, acme(pebble, (WWW, SHOP)))
+    www, shop = (wait_for(lambda: client.certificate(host), 40, host) for host in (WWW, SHOP))
+    (tmp_path / "www.pem").write_text(ssl.DER_cert_to_PEM_cert(www))
+    run_uacme(pebble, director, tmp_path, "revoke", tmp_path / "www.pem")
+    director.restart()
+    wait_for(lambda: client.certificate(WWW) not in (None, www), 40, "another certificate")
+    assert client.certificate(SHOP) == shop and pebble.count("POST /order-plz") == 3

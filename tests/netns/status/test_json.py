@@ -32,7 +32,8 @@ routes = [{{ servers = ["127.0.0.1:9", "127.0.0.1:10"] }}]
 READS = {"status": "", "top": "", "services": "", "servers": "", "routers": "", "checks": "", "certificates": "", "version": "",
          "trace": "http://example.org/", "doctor": "", "watch": "--no-follow --last 1", "plan": "", "history": "", "cluster": "",
          "config check": "lvsd.toml", "import": "table"}
-CHANGES = {"apply": "", "confirm": "", "rollback": "", "drain": SERVER, "undrain": SERVER, "enable": SERVER, "disable": SERVER,
+CHANGES = {"certificates renew": "",
+           "apply": "", "confirm": "", "rollback": "", "drain": SERVER, "undrain": SERVER, "enable": SERVER, "disable": SERVER,
            "maintenance": SERVER, "weight": f"{SERVER} 5", "server add": ADDED, "server remove": ADDED, "failover": "", "hold": "",
            "release": "", "leave": "--force", "return": "", "switchover": "", "cluster init": "", "cluster join": "none",
            "cluster remove": "none", "cluster rekey": "", "config new": "new.toml", "reload": "", "takeover": "--force"}

@@ -24,6 +24,25 @@ TEST(FailureOfUacme, IsOtherwiseItsFirstError) {
     EXPECT_EQ(failure_in("").reason, "uacme failed without a message");
 }
 
+TEST(FailureOfUacme, IsTransientUnlessTheCaRefuses) {
+    const std::string limit = "urn:ietf:params:acme:error:rateLimited";
+    EXPECT_TRUE(failure_in("curl_get: GET failed").is_transient);
+    EXPECT_TRUE(failure_in(limit, {503}).is_transient);
+    EXPECT_FALSE(failure_in(limit, {429}).is_transient);
+    EXPECT_FALSE(failure_in("challenge x failed with status invalid", {200, 3}).is_transient);
+    EXPECT_EQ(failure_in(limit, {429, 7}).retry_after, std::chrono::seconds(7));
+    EXPECT_EQ(failure_in(limit, {429, INT64_MAX}).retry_after, kLongestRetryAfter);
+    EXPECT_FALSE(is_account_closed("challenge x failed with status invalid\nacme:error:unauthorized deactivated"));
+}
+
+TEST(RenewalWindow, HasAnyFormOfRfc3339) {
+    const std::string line = "uacme: certificate renewal window: start=";
+    for (const auto* start : {"2027-01-15T08:00:00Z", "2027-01-15T08:00:00.25Z end=x", "2027-01-15T06:30:00-01:30"})
+        EXPECT_EQ(advice_in(line + start).value().renew_from, 1'800'000'000) << start;
+    for (const auto* start : {"", "2027-13-15T08:00:00Z", "2027-01-15T08:00:00"})
+        EXPECT_FALSE(advice_in(line + start)) << start;
+}
+
 TEST(ReportOfTheClient, IsRefusedUnlessItIsPlain) {
     EXPECT_TRUE(decode_report(encode(Report(Challenge{"a-b_", "a-b_.c"}))));
     for (const auto& report :
@@ -54,6 +73,8 @@ TEST(AcmeKeys, NeedTheTermsAHostAndAWayToAnswer) {
     for (const auto* host : {"*.example.org", "192.0.2.1", "localhost"})
         EXPECT_THAT(complaints(terms, host), HasSubstr("needs a route with a `host`"));
     EXPECT_THAT(complaints(terms + "directory = 'http://ca.example.org'", "a.example.org"), HasSubstr("https://"));
+    EXPECT_THAT(complaints(terms + "proxy = 'example.org:3128'", "a.example.org"), HasSubstr("is no URL"));
+    EXPECT_THAT(complaints(terms + "eab_key_id = 'a'", "a.example.org"), HasSubstr("needs `eab_key_file`"));
     EXPECT_THAT(
         complaints(terms, "a.example.org", "[virtual_service.t]\naddress = '192.0.2.1:80'\nservers = ['10.0.0.1']"),
         HasSubstr("cannot answer the certificate authority"));

@@ -56,6 +56,15 @@ struct Side {
             out.push_back(each.pem);
         return out;
     }
+    [[nodiscard]] const AcmeJob* order() const {  // an inquiry comes last
+        return !tls.jobs().empty() && tls.jobs().front().order.certificate.empty() ? &tls.jobs().front() : nullptr;
+    }
+    [[nodiscard]] std::string served() const {
+        std::vector<proxy::Service> services(1);
+        services.front().name = "site";
+        services.front().tls.certificates = tls.files().texts(config.services.front());
+        return tls.complete(services, config).front().tls.certificates.at(0).pem;
+    }
     [[nodiscard]] std::string problem(state::Cause cause) const {
         state::Problems all;
         tls.add_problems(all);
@@ -95,17 +104,24 @@ protected:
     }
     [[nodiscard]] std::int64_t wall() const { return kWall + now_.time_since_epoch() / 1s; }
     void report(Side& side, acme::Report report) {
-        ASSERT_NE(side.tls.job(), nullptr);
-        side.tls.on_report({side.tls.job()->serial, std::move(report)});
+        ASSERT_NE(side.order(), nullptr);
+        side.tls.on_report({side.order()->serial, std::move(report)});
         update(side);
     }
     // How long it takes until a director orders.
     Duration until_order(Duration step) {
         const auto begin = now_;
-        while (a_.tls.job() == nullptr && b_.tls.job() == nullptr && now_ - begin < 2400h)
+        while (a_.order() == nullptr && b_.order() == nullptr && now_ - begin < 2400h)
             settle(step);
         return now_ - begin;
     }
+    // The certificate of the order that comes next; its dates count from now.
+    void issue(const std::string& text, std::int64_t begins = 0, std::int64_t expires = 90 * kOneDay) {
+        settle(3s);
+        report(a_, acme::Issued{text, {{"a.example.org"}, "CA", wall() + begins, wall() + expires}});
+        settle();
+    }
+    void fail_order(const acme::Failed& failure) { report(a_.order() != nullptr ? a_ : b_, failure); }
 
     Time now_ = Time(1h);
     Side a_{{.id = 1, .name = "a", .connected = {2}}}, b_{{.id = 2, .name = "b", .connected = {1}, .is_master = false}};
@@ -349,13 +365,119 @@ TEST_F(Pair, FailedOrdersWaitLongerAlsoAfterARestartAndTakeTurns) {
     }
 }
 
-TEST_F(Pair, ARateLimitPausesForHoursEvenAfterAReload) {
+TEST_F(Pair, ARateLimitPausesAsTheCaDemandsEvenAfterAReload) {
     a_.config = b_.config = site({});
     restart(a_);
     until_order(1s);
-    report(a_, acme::Failed{"too many", true});
+    report(a_, acme::Failed{"too many", true, true, 3h});
     a_.tls.on_reload(now_ + 1s);
     EXPECT_GE(until_order(5min), 3h);
+}
+
+TEST_F(Pair, ABusyCaCostsSecondsAndNoLaterRefusalPaysForIt) {
+    a_.config = b_.config = site({});
+    until_order(1s);
+    for (const Duration pause : {5s, 10s, 30s}) {
+        fail_order({.reason = "busy", .is_transient = true, .retry_after = 2s});
+        const auto waited = until_order(1s);
+        EXPECT_TRUE(waited >= pause && waited < 2 * pause) << waited / 1s;
+    }
+    fail_order({"refused"});
+    EXPECT_LT(until_order(5s), 2min);
+}
+
+TEST_F(Pair, OtherSettingsEndThePauseOnce) {
+    a_.config = b_.config = site({});
+    until_order(1s);
+    for (const auto* email : {"a@example.org", "", "a@example.org"}) {
+        report(a_, acme::Failed{"too many", true, true, 3h});
+        a_.config.acme.email = email;
+        EXPECT_LT(until_order(1s), 3s);
+    }
+    for (int director = 0; director < 2; ++director) {  // their settings differ
+        until_order(10s);
+        fail_order({"too many", true, true, 3h});
+    }
+    EXPECT_GT(until_order(5min), 2h);
+}
+
+TEST_F(Pair, ThePausesRespectTheExpiry) {
+    a_.config = b_.config = site({});
+    for (const auto& failure : {acme::Failed{"refused"}, {"down", false, true}, {"too many", true, true, 24h}}) {
+        a_.tls.renew(a_.set, "");
+        issue("for twelve hours", 0, kOneDay / 2);
+        const auto expires = now_ + 12h;
+        now_ += 8h;
+        for (until_order(1min); now_ < expires - 10min; until_order(1min))
+            fail_order(failure);
+        EXPECT_LT(now_, expires) << failure.reason;
+    }
+}
+
+TEST_F(Pair, ARenewalOutlivesARestartAndReplacesTheCertificateOnlyWithAValidOne) {
+    a_.config = b_.config = site({});
+    issue("first");
+    EXPECT_THAT(b_.tls.renew(b_.set, "b.example.org"), IsEmpty());
+    EXPECT_EQ(b_.tls.renew(b_.set, "A.example.org").size(), 1U);
+    restart(b_);
+    issue("expired", -9, -5);
+    b_.tls.renew(b_.set, "");
+    issue("early and shorter", 60, kOneDay);
+    EXPECT_EQ(a_.served(), "first");
+    settle(2min);
+    EXPECT_EQ(a_.served(), "early and shorter");
+    EXPECT_EQ(a_.order(), nullptr);
+}
+
+TEST_F(Pair, AcmeTakesOverBeforeAFileExpires) {
+    a_.config.services.front().acme = true;
+    a_.disk["/tls/a.pem"] = file("file", "a.example.org", -82);
+    EXPECT_EQ(until_order(30min) / 1h, 23);
+    EXPECT_EQ(a_.served(), "file");
+    issue("short", 0, 60);
+    EXPECT_EQ(a_.served(), "short");
+    settle(2min);
+    EXPECT_EQ(a_.served(), "file");
+}
+
+TEST_F(Pair, SlowHooksLeaveRoomForOtherHosts) {
+    a_.config = site({});
+    a_.config.acme.dns_hook = {"/hook"};
+    for (int i = 0; i < 20; ++i)
+        a_.config.services.front().routes.emplace_back().match.hosts = {"*." + std::to_string(i) + ".test"};
+    settle(9s);
+    EXPECT_EQ(a_.tls.jobs().size(), 1U);  // it makes the account
+    report(a_, acme::Account{"key"});
+    for (int i = 0; i < 10; ++i)
+        settle(64s);
+    ASSERT_EQ(a_.tls.jobs().size(), 17U);
+    EXPECT_EQ(a_.order()->serial, 1U);  // uacme asks the CA after 635 s
+    EXPECT_EQ(a_.tls.jobs().back().order.host, "a.example.org");
+}
+
+TEST_F(Pair, TheCaCanAskForAnEarlyRenewal) {
+    a_.config = b_.config = site({});
+    issue("first");
+    for (const auto& answer :
+         std::vector<acme::Report>{acme::Failed{"none"}, acme::Advice{kWall + kOneDay}, acme::Advice{kWall}}) {
+        EXPECT_TRUE(a_.tls.jobs().empty());
+        now_ += 6h;
+        settle();
+        ASSERT_EQ(a_.tls.jobs().at(0).order.certificate, "first");
+        a_.tls.on_report({a_.tls.jobs().front().serial, answer});
+        settle();
+    }
+    issue("second");
+    EXPECT_TRUE(a_.tls.jobs().empty() && b_.tls.jobs().empty());
+}
+
+TEST_F(Pair, AWrongClockErasesNoCertificateOfAnother) {
+    a_.config = site({});
+    issue("text");
+    settle(2h);
+    b_.tls.update(now_, wall() + 400 * kOneDay, b_.set, b_.facts, b_.config, {}, events_);
+    settle();
+    EXPECT_EQ(a_.served(), "text");
 }
 
 TEST_F(Pair, ACertificateIsRenewedAfterTwoThirdsWithTheSameAccount) {
@@ -368,8 +490,8 @@ TEST_F(Pair, ACertificateIsRenewedAfterTwoThirdsWithTheSameAccount) {
     a_.facts.is_serving = false;
     now_ += 59 * 24h;
     EXPECT_EQ(until_order(12min) / 1h, 24);
-    ASSERT_NE(b_.tls.job(), nullptr);
-    EXPECT_EQ(b_.tls.job()->order.account_key, "key");
+    ASSERT_NE(b_.order(), nullptr);
+    EXPECT_EQ(b_.order()->order.account_key, "key");
     report(b_, acme::Issued{"other", {{"evil.example.org"}, "CA", wall(), wall() + 90 * kOneDay}});
     EXPECT_THAT(b_.tls.shown().at(0).error, HasSubstr("another host"));
     EXPECT_EQ(b_.problem(state::Cause::acme), "");  // there is time for more attempts
