@@ -182,7 +182,7 @@ lvs_use_pch(lvsd lvsd-checker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link vrr
 if(LVSD_SANITIZE)
     # No test runs these under the sanitizers. They are built when they are named.
     set_target_properties(lvsd lvsctl lvs_ctl_new lvsd-proxy lvsd-link lvsd-acme lvsd-witness lvsd-import lab-load
-        PROPERTIES EXCLUDE_FROM_ALL ON)
+        lvsd-backup PROPERTIES EXCLUDE_FROM_ALL ON)
 else()
     add_subdirectory(systemd)
 endif()

@@ -24,7 +24,7 @@ set_target_properties(lvs_protobuf PROPERTIES CXX_CLANG_TIDY "")
 
 # Each part adds itself here. tests/lint/includes.py says which part may include which.
 foreach(part model config import engine runtime runner peers cluster proxy acme state metrics dbus ctl announce preflight firewall
-        warden witness director)
+        warden witness director backup)
     add_subdirectory(${part})
 endforeach()
 
@@ -40,4 +40,4 @@ add_custom_target(lvsd-director DEPENDS lvsd lvsctl lvsd-checker lvsd-runner lvs
     lvsd-witness)
 # The targets that the lab and a package need; no tests.
 add_custom_target(lvsd-all)
-add_dependencies(lvsd-all lvsd-director lvsd-import)
+add_dependencies(lvsd-all lvsd-director lvsd-import lvsd-backup)

@@ -21,9 +21,11 @@ void each_blob(Index& index, Visit visit) {
 bool is_clone(const Store& store, const Owner& self, const InterfaceAddresses& addresses) {
     if (!store.owner.has_key || !self.has_key || store.owner == self) return false;
     ReplicatedSet shared;
-    if (store.owner.machine != self.machine || !shared.merge(store.taken, store.shared)) return true;
+    const bool is_backup = store.owner == Owner::of_backup();
+    if ((store.owner.machine != self.machine && !is_backup) || !shared.merge(store.taken, store.shared)) return true;
+    if (is_backup && shared.all<Member>().empty()) return false;
     return std::ranges::none_of(shared.all<Member>(), [&](const auto& member) {
-        return member.value.id == store.owner.director && has_address(addresses, member.value.address);
+        return (is_backup || member.value.id == store.owner.director) && has_address(addresses, member.value.address);
     });
 }
 

@@ -17,6 +17,7 @@ struct Owner {                  // the director that has written a store
     std::uint64_t machine = 0;  // a hash of the machine's identifiers
     DirectorId director = 0;    // it also depends on the host name
     bool has_key = false;
+    [[nodiscard]] static Owner of_backup() { return {0, 0, true}; }  // any member may restore it
     friend bool operator==(const Owner&, const Owner&) = default;
 };
 
@@ -29,7 +30,8 @@ struct Store {
 };
 
 // Whether `self` has got the store and the key with a copy of another director's disk. A machine that has only another
-// name is no clone, if it has the address at which the members know it.
+// name is no clone, if it has the address at which the members know it. The store of a backup makes a clone
+// of a machine that has the address of none of its members.
 [[nodiscard]] bool is_clone(const Store& store, const Owner& self, const InterfaceAddresses& addresses);
 
 struct Index {  // a Store as its file has it; the blobs have no texts

@@ -64,6 +64,7 @@ std::unique_ptr<Command> make_command() {
 [[nodiscard]] std::span<const CommandRow> top_commands();         // top_command.cpp
 [[nodiscard]] std::span<const CommandRow> switchover_commands();  // switchover.cpp
 [[nodiscard]] std::span<const CommandRow> renew_commands();       // renew.cpp
+[[nodiscard]] std::span<const CommandRow> backup_commands();      // backup.cpp
 
 // ---- shared by the commands
 

@@ -35,10 +35,8 @@ std::string take_text(int fd) {
     return out;
 }
 
-}  // namespace
-
-int become_lvsd(std::vector<std::string> arguments) {
-    arguments.insert(arguments.begin(), find_lvsd());
+int become(const std::string& program, std::vector<std::string> arguments) {
+    arguments.insert(arguments.begin(), program);
     std::vector<char*> argv;
     for (auto& argument : arguments)
         argv.push_back(argument.data());
@@ -48,13 +46,13 @@ int become_lvsd(std::vector<std::string> arguments) {
     return kFailed;
 }
 
-LvsdOutput run_lvsd(std::vector<std::string> arguments) {
+LvsdOutput run_and_wait(const std::string& program, std::vector<std::string> arguments) {
     const int out = ::memfd_create("out", MFD_CLOEXEC), err = ::memfd_create("err", MFD_CLOEXEC);
     const auto child = out < 0 || err < 0 ? -1 : ::fork();
     if (child == 0) {
         ::dup2(out, STDOUT_FILENO);
         ::dup2(err, STDERR_FILENO);
-        ::_exit(become_lvsd(std::move(arguments)));
+        ::_exit(become(program, std::move(arguments)));
     }
     int status = 0;
     while (child > 0 && ::waitpid(child, &status, 0) < 0 && errno == EINTR) {
@@ -62,6 +60,23 @@ LvsdOutput run_lvsd(std::vector<std::string> arguments) {
     LvsdOutput result{child > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : -1, take_text(out), take_text(err)};
     if (result.err.ends_with('\n')) result.err.pop_back();
     return result;
+}
+
+}  // namespace
+
+int become_lvsd(std::vector<std::string> arguments) {
+    return become(find_lvsd(), std::move(arguments));
+}
+
+LvsdOutput run_lvsd(std::vector<std::string> arguments) {
+    return run_and_wait(find_lvsd(), std::move(arguments));
+}
+
+LvsdOutput run_helper(const std::string& name, std::vector<std::string> arguments) {
+    std::error_code error;
+    const std::string beside = std::filesystem::read_symlink("/proc/self/exe", error).replace_filename(name);
+    const bool is_build_tree = !error && ::access(beside.c_str(), X_OK) == 0;
+    return run_and_wait(is_build_tree ? beside : LVSD_LIBEXECDIR "/" + name, std::move(arguments));
 }
 
 }  // namespace lvs::ctl

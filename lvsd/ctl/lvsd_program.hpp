@@ -18,5 +18,7 @@ struct LvsdOutput {
 };
 // Runs `lvsd ARGUMENTS`, and waits for its end.
 [[nodiscard]] LvsdOutput run_lvsd(std::vector<std::string> arguments);
+// The same for a program in the folder of lvsd's helpers.
+[[nodiscard]] LvsdOutput run_helper(const std::string& name, std::vector<std::string> arguments);
 
 }  // namespace lvs::ctl

@@ -18,7 +18,7 @@ constexpr const char* kDefaultSocket = "/run/lvsd/lvsd.sock";
 constexpr std::span<const ctl::CommandRow> (*kTables[])() = {
     ctl::show_commands,    ctl::top_commands,    ctl::trace_commands,  ctl::doctor_commands,
     ctl::watch_commands,   ctl::apply_commands,  ctl::change_commands, ctl::switchover_commands,
-    ctl::cluster_commands, ctl::config_commands, ctl::renew_commands};
+    ctl::cluster_commands, ctl::config_commands, ctl::renew_commands,  ctl::backup_commands};
 
 // The list of commands in --help. A command that is missing here comes last, under "Subcommands".
 struct HelpSection {
@@ -32,7 +32,7 @@ constexpr HelpSection kHelp[] = {
     {"Change the configuration", "plan apply confirm history rollback reload"},
     {"Take servers out and in", "drain undrain maintenance disable enable weight server"},
     {"Move traffic between directors", "switchover failover takeover hold release leave return"},
-    {"Set up", "cluster config import"},
+    {"Set up", "cluster config import backup restore"},
 };
 
 struct Frame {

@@ -41,7 +41,7 @@ def is_built(preset: str) -> bool:
 
 def ensure_runnable() -> None:
     """The programs that `lab run` puts in PATH. Builds only when one is missing: starting must stay fast."""
-    if not all((bin_dir() / name).exists() for name in ("lvsd", "lvsd-import")):  # the demo builds no importer
+    if not all((bin_dir() / name).exists() for name in ("lvsd", "lvsd-import", "lvsd-backup")):  # the demo builds no importer
         build(paths.preset(), *WHAT_RUNS)
 
 

@@ -69,7 +69,9 @@ class Client:
         with socket.create_connection((self.address, port), timeout=5) as plain:
             with self.context.wrap_socket(plain, server_hostname=host, session=session) as secure:
                 secure.sendall(f"GET / HTTP/1.1\r\nHost: {host}\r\n\r\n".encode())
-                assert secure.recv(4096).startswith(b"HTTP/1.1 ")
+                if not (response := secure.recv(4096)):
+                    raise ConnectionError("closed without a response")
+                assert response.startswith(b"HTTP/1.1 ")
                 return secure.session, secure.session_reused, secure.getpeercert(True)
 
     def certificate(self, host: str) -> bytes | None:

@@ -13,12 +13,6 @@
 namespace lvs::cluster {
 namespace {
 
-constexpr std::array kIndexes{"index", "index.copy"};
-
-std::string blob_name(std::uint64_t checksum) {
-    return fmt::format("{:016x}", checksum);
-}
-
 std::set<std::string> names_in(const std::string& directory) {
     std::set<std::string> out;
     std::error_code error;
@@ -49,6 +43,18 @@ Result<std::string> move_foreign_store(const std::string& state_dir) {
 }
 
 }  // namespace
+
+std::string blob_name(std::uint64_t checksum) {
+    return fmt::format("{:016x}", checksum);
+}
+
+std::string restore_mark(const std::string& state_dir) {
+    return state_dir + "/unfinished-restore";
+}
+
+bool has_unfinished_restore(const std::string& state_dir) {
+    return read_file(restore_mark(state_dir)).has_value();
+}
 
 StoreRead read_store(const std::string& state_dir, const Blob& spare) {
     const auto directory = state_dir + "/cluster/";

@@ -4,11 +4,19 @@
 // private keys. The index exists twice, because no blob is usable without it. The functions block.
 #pragma once
 
+#include <array>
 #include <set>
 
 #include "lvsd/cluster/store.hpp"
 
 namespace lvs::cluster {
+
+inline constexpr std::array kIndexes{"index", "index.copy"};
+[[nodiscard]] std::string blob_name(std::uint64_t checksum);
+
+// This file exists while `lvsctl restore` has replaced only some of the files. lvsd does not start then.
+[[nodiscard]] std::string restore_mark(const std::string& state_dir);
+[[nodiscard]] bool has_unfinished_restore(const std::string& state_dir);
 
 struct StoreRead {
     Store store{};                    // all that is intact; empty if there is none

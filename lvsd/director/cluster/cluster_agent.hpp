@@ -46,6 +46,8 @@ public:
     [[nodiscard]] const std::string& name_in(const model::Cluster& config) const {
         return config.name.empty() ? host_name_ : config.name;
     }
+    // The store has come from a backup, perhaps of another member, and this lvsd has not written it yet.
+    [[nodiscard]] bool is_restored() const { return store_.owner == cluster::Owner::of_backup(); }
     [[nodiscard]] bool runs_head(Time now) const;
     [[nodiscard]] bool has_caught_up(Time now) const;  // with the other members, as far as it can
     // A member has a newer configuration than the one in force, or may have one. The routers then do not preempt.

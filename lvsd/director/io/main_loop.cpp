@@ -96,6 +96,8 @@ Result<void> MainLoop::open_bus(const model::Config& config) {
     state_lock_ = open_without_waiting(options_.state_dir);
     if (::flock(state_lock_.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)
         return fail(std::errc::device_or_resource_busy, "`lvsctl restore` is writing " + options_.state_dir);
+    if (cluster::has_unfinished_restore(options_.state_dir))
+        return fail(std::errc::operation_in_progress, "`lvsctl restore` was interrupted; run it again with --force");
     if (auto listening = operators_.listen(options_.socket_path); !listening) return listening;
     state::Snapshot first;  // a D-Bus connection keeps the set of properties that it started with
     first.server_traffic = readings_.server_traffic = config.metrics.server_traffic;

@@ -24,6 +24,7 @@ struct TlsFacts {
     std::uint64_t key_generation = 0;  // rises when the key of the cluster changes or a member is removed
     std::optional<std::set<std::uint64_t>> members{};  // the others, also those that are away; absent: not known
     std::set<std::uint64_t> removed{};                 // by the operator
+    bool is_restored = false;  // this lvsd has started with the files of a backup, perhaps of another member
 
     [[nodiscard]] bool reaches(std::uint64_t director) const { return std::ranges::count(connected, director) != 0; }
     // The CA asks the master, which does not get the challenges of a director without a link.

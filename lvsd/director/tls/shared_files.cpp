@@ -160,7 +160,10 @@ void SharedFiles::mark_lost_files(cluster::ReplicatedSet& set, const TlsFacts& f
     for (auto item : set.all<SharedFile>()) {
         auto& file = item.value;
         if (file.owner != facts.id || !item.blob) continue;
-        const bool is_lost = has_begun_ ? !known.contains(item.id) : local.patterns_of(file.path).empty();
+        // A file from a backup is no renewal of the one that this director had.
+        const bool is_replaced = facts.is_restored && !local.is_on_disk(file.path, item.blob->text);
+        const bool is_lost =
+            has_begun_ ? !known.contains(item.id) : is_replaced || local.patterns_of(file.path).empty();
         const bool is_missing = !has_begun_ && !local.files_.contains(file.path);
         if (is_lost || is_missing) {
             file.is_removed = true;

@@ -220,7 +220,8 @@ std::vector<proxy::Service> Tls::complete(std::vector<proxy::Service> services, 
         const auto hosts = hosts_served_by_acme(config.acme, each);
         auto& texts = service->tls.certificates;
         const auto is_taken = [&hosts](const std::string& name) { return std::ranges::count(hosts, name) != 0; };
-        std::erase_if(texts, [&](const auto& file) { return !file.names.empty() && std::ranges::all_of(file.names, is_taken); });
+        std::erase_if(
+            texts, [&](const auto& file) { return !file.names.empty() && std::ranges::all_of(file.names, is_taken); });
         for (auto& file : texts)
             std::erase_if(file.names, is_taken);
         for (const auto& host : hosts)

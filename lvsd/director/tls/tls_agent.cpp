@@ -57,7 +57,8 @@ void TlsAgent::update(Time now, const Observed& observed, bool has_rollout) {
                    .is_serving = out_.desired().is_serving() && !is_applying,  // an order needs the files of an apply
                    .is_master = is_any_master,
                    .key_generation = replica.key_generation(),
-                   .removed = replica.removed()};
+                   .removed = replica.removed(),
+                   .is_restored = is_restored_};
     facts.members.emplace();
     for (const auto& member : replica.members())
         facts.members->insert(member.id);

@@ -38,6 +38,7 @@ private:
     ClusterAgent& cluster_;
     Output& out_;
     Tls tls_;
+    const bool is_restored_ = cluster_.is_restored();
     Versioned<Time> updated_;  // the alerts about certificates depend on the date, too
 };
 

@@ -80,6 +80,7 @@ public:
 
     void check(const std::string& where, const std::vector<std::string>& argv, const User& user) {
         if (argv.empty() || argv.front().empty()) return;
+        programs_.insert(argv.front());
         if (const auto failure = problem_with(argv.front(), user); !failure.empty())
             out_.push_back({path_, 0, 0, fmt::format("{}: {}", where, failure)});
     }
@@ -103,11 +104,40 @@ public:
     }
 
     [[nodiscard]] std::vector<config::Diagnostic> take() { return std::move(out_); }
+    [[nodiscard]] const std::set<std::string>& programs() const { return programs_; }
 
 private:
+    std::set<std::string> programs_;
     std::string path_;
     std::vector<config::Diagnostic> out_;
 };
+
+ProgramCheck check_programs(const model::Config& config, const std::string& path) {
+    ProgramCheck programs(path);
+    const auto checker = find_user(config.global.checker_user);
+    const auto notified = find_user(config.notify.user);
+    for (const auto& tracker : config.trackers)
+        programs.check_tracker(tracker, tracker.user.empty() ? checker : find_user(tracker.user));
+    programs.check("[acme]: `dns_hook`", config.acme.dns_hook, find_user("lvsd-acme"));
+    programs.check("[notify]", config.notify.command, notified);
+    for (const auto& router : config.routers)
+        programs.check(fmt::format("[virtual_router.{}]: `notify`", router.name), router.notify, notified);
+    std::set<model::Check> seen;  // thousands of servers can share one
+    for (const auto& service : config.services) {
+        const auto where = [&service](const char* key) {
+            return fmt::format("[virtual_service.{}]: {}", service.name, key);
+        };
+        if (!service.notify.empty()) programs.check(where("`notify`"), service.notify, notified);
+        for (const auto& server : service.servers)
+            for (const auto& check : server.checks) {
+                const auto* command = param<std::vector<std::string>>(check.params, "command");
+                if (command == nullptr || !seen.insert(check).second) continue;
+                const auto* user = param<std::string>(check.params, "user");
+                programs.check(where("check"), *command, user == nullptr ? checker : find_user(*user));
+            }
+    }
+    return programs;
+}
 
 }  // namespace
 
@@ -131,29 +161,11 @@ std::optional<std::string> signalled_process(std::string_view command) {
 }
 
 std::vector<config::Diagnostic> program_warnings(const model::Config& config, const std::string& path) {
-    ProgramCheck programs(path);
-    const auto checker = find_user(config.global.checker_user);
-    const auto notified = find_user(config.notify.user);
-    for (const auto& tracker : config.trackers)
-        programs.check_tracker(tracker, tracker.user.empty() ? checker : find_user(tracker.user));
-    programs.check("[notify]", config.notify.command, notified);
-    for (const auto& router : config.routers)
-        programs.check(fmt::format("[virtual_router.{}]: `notify`", router.name), router.notify, notified);
-    std::set<model::Check> seen;  // thousands of servers can share one
-    for (const auto& service : config.services) {
-        const auto where = [&service](const char* key) {
-            return fmt::format("[virtual_service.{}]: {}", service.name, key);
-        };
-        if (!service.notify.empty()) programs.check(where("`notify`"), service.notify, notified);
-        for (const auto& server : service.servers)
-            for (const auto& check : server.checks) {
-                const auto* command = param<std::vector<std::string>>(check.params, "command");
-                if (command == nullptr || !seen.insert(check).second) continue;
-                const auto* user = param<std::string>(check.params, "user");
-                programs.check(where("check"), *command, user == nullptr ? checker : find_user(*user));
-            }
-    }
-    return programs.take();
+    return check_programs(config, path).take();
+}
+
+std::set<std::string> programs_in(const model::Config& config) {
+    return check_programs(config, "").programs();
 }
 
 }  // namespace lvs::preflight

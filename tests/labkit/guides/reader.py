@@ -3,6 +3,8 @@
 
 import re
 import shlex
+import shutil
+import uuid
 from functools import partial
 from pathlib import Path
 
@@ -13,7 +15,7 @@ from ..waiting import wait_for
 from .page import Step, steps
 
 CONFIG = "/etc/lvsd/lvsd.toml"
-PRIVATE = ("/etc/lvsd", "/run/lvsd", "/var/lib/lvsd", "/var/log/lvsd", "/var/lib/acme", "/etc/sysctl.d", "/etc/haproxy")
+PRIVATE = ("/etc/lvsd", "/run/lvsd", "/var/lib/lvsd", "/var/log/lvsd", "/var/lib/acme", "/etc/sysctl.d", "/etc/haproxy", "/var/backups")
 HOSTS = "127.0.0.1 localhost\n192.0.2.10 www.example.org shop.example.org\n"
 # release/test_packages.py installs and switches the module, and netns/proxy/test_proxy_settings.py runs certbot.
 RUN_ELSEWHERE = ("apt install ", "lvsd-ipvs ", "certbot ")
@@ -60,12 +62,25 @@ class Reader:
         self.token = ""  # as `lvsctl cluster init` has printed it last
         self._machines = {}
         for node in cluster.with_role(DIRECTOR):
-            self.write(node.name, CONFIG, (ROOT / "etc/start.toml").read_text())
-            (journal := node.directory / "journal.log").touch()
-            self.at(node.name, "/var/lib/lvsd").mkdir(parents=True)
-            self.at(node.name, "/var/lib/lvsd/journal").symlink_to(journal)
+            self._install(node)
         for server in cluster.with_role(SERVER):
             server.serve("web", "0.0.0.0:80", "[::]:80")
+
+    def _install(self, node) -> None:
+        self.write(node.name, CONFIG, (ROOT / "etc/start.toml").read_text())
+        (journal := node.directory / "journal.log").touch()
+        self.at(node.name, "/var/lib/lvsd").mkdir(parents=True)
+        self.at(node.name, "/var/lib/lvsd/journal").symlink_to(journal)
+
+    def replace(self, name: str) -> None:
+        """The director loses its power. A new machine with only the package takes its place."""
+        self.cluster.rebuild(name)
+        del self._machines[name]
+        node = self.cluster[name]
+        shutil.rmtree(node.directory / "own")
+        self._install(node)
+        (node.directory / "machine-id").write_text(uuid.uuid4().hex)
+        self.type(name, "[ ! -e /etc/machine-id ] || mount --bind machine-id /etc/machine-id")
 
     def follow(self, text: str) -> None:
         for step in steps(text):

@@ -13,6 +13,7 @@ from labkit.paths import ROOT
 
 README = (ROOT / "README.md").read_text()
 CARRIED_OUT_BY = {
+    "netns/docs/test_backup_guide.py": "backup",
     "vm/docs/test_guides.py": "dns dr ftp fullnat ipv6 nat operations troubleshooting tun",
     "netns/docs/test_guides.py": "address-only layer7 routes tcp-proxy",
     "netns/proxy/test_certificates.py": "certificates first-pair",

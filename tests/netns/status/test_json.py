@@ -36,8 +36,9 @@ CHANGES = {"certificates renew": "",
            "apply": "", "confirm": "", "rollback": "", "drain": SERVER, "undrain": SERVER, "enable": SERVER, "disable": SERVER,
            "maintenance": SERVER, "weight": f"{SERVER} 5", "server add": ADDED, "server remove": ADDED, "failover": "", "hold": "",
            "release": "", "leave": "--force", "return": "", "switchover": "", "cluster init": "", "cluster join": "none",
-           "cluster remove": "none", "cluster rekey": "", "config new": "new.toml", "reload": "", "takeover": "--force"}
-WITHOUT_LVSD = {"version", "doctor", "config check", "config new", "import"}
+           "cluster remove": "none", "cluster rekey": "", "config new": "new.toml", "reload": "", "takeover": "--force",
+           "backup": "a.tgz", "restore": "a.tgz"}
+WITHOUT_LVSD = {"version", "doctor", "config check", "config new", "import", "backup", "restore"}
 
 
 def commands(*group) -> set[str]:

@@ -152,6 +152,19 @@ TEST_F(Pair, TheStaleFileOfADirectorThatJoinsDoesNotCount) {
     EXPECT_THAT(b_.texts(), ElementsAre("new"));
 }
 
+TEST_F(Pair, AFileFromTheBackupOfAnotherMemberIsNoRenewal) {
+    a_.disk["/tls/a.pem"] = b_.disk["/tls/a.pem"] = file("first");
+    settle();
+    for (const auto* text : {"archived", "last"}) {
+        a_.disk["/tls/a.pem"] = file(text);
+        settle();
+    }
+    b_.disk["/tls/a.pem"] = file("archived");
+    b_.facts.is_restored = true;
+    restart(b_);
+    EXPECT_EQ(a_.texts(), std::vector<std::string>{"last"});
+}
+
 TEST_F(Pair, ABadFileDisplacesNoGoodOneAndIsAnAlert) {
     a_.disk = b_.disk = {{"/tls/a.pem", file("good", "a.example.org", -9)}};
     settle();

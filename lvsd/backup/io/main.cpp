@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvsctl starts this program (backup.hpp). It prints the Summary as JSON, or an error on standard error.
+//
+//   lvsd-backup backup|restore|force-restore ARCHIVE CONFIG STATE_DIR SOCKET DIRECTOR
+#include <fmt/core.h>
+
+#include <boost/json.hpp>
+
+#include "lvsd/backup/io/backup.hpp"
+#include "lvsd/director/io/run.hpp"
+
+namespace {
+
+lvs::Result<lvs::backup::Summary> run_action(const std::string& action, lvs::backup::Request request) {
+    try {
+        if (action != "backup") return lvs::backup::restore(request);
+        const lvs::director::Options defaults;
+        if (request.config.empty()) request.config = defaults.config_path;
+        if (request.state_dir.empty()) request.state_dir = defaults.state_dir;
+        return lvs::backup::back_up(request);
+    } catch (const std::exception& error) {  // std::filesystem throws
+        return lvs::backup::refusal(error.what());
+    }
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+    const std::string action = argc == 7 && argv[2][0] == '/' ? argv[1] : "";
+    if (action != "backup" && action != "restore" && action != "force-restore") {
+        fmt::print(stderr, "lvsd-backup is started by lvsctl, see lvsctl(1)\n");
+        return 2;
+    }
+    const auto done = run_action(action, {argv[2], argv[3], argv[4], argv[5], argv[6], action == "force-restore"});
+    if (!done) {
+        fmt::print(stderr, "{}\n", to_string(done.error()));
+        return 1;
+    }
+    const boost::json::object out{{"director", done->director},
+                                  {"taken_us", done->taken_us},
+                                  {"files", boost::json::array(done->files.begin(), done->files.end())},
+                                  {"notes", boost::json::array(done->notes.begin(), done->notes.end())}};
+    fmt::print("{}\n", serialize(out));
+    return 0;
+}

@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// `lvsctl restore`.
+#include <fmt/format.h>
+#include <fnmatch.h>
+#include <sys/file.h>
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <filesystem>
+
+#include "checkers/checkers.hpp"
+#include "lvsd/backup/io/backup.hpp"
+#include "lvsd/cluster/io/bundle_files.hpp"
+#include "lvsd/cluster/io/store_files.hpp"
+#include "lvsd/director/handoff.hpp"
+#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/runtime/warden_link.hpp"
+
+namespace lvs::backup {
+namespace {
+
+struct Plan {
+    std::string config{}, state_dir{};
+    std::map<std::string, std::optional<Entry>> files{};  // by path; absent: it must go
+    std::set<std::string> secrets{};
+    Summary summary{};
+};
+
+// ---- the archive ------------------------------------------------------------------------------------------
+
+// Takes the state out of `rest`.
+Result<void> plan_state(Entries& rest, Plan& plan) {
+    const auto take = [&](const std::string& name) {
+        auto& file = plan.files[plan.state_dir + '/' + name];
+        if (const auto found = rest.extract("state/" + name)) file = Entry{found.mapped().text};
+        return file ? file->text : std::string();
+    };
+    bool is_whole = true;
+    const auto read_blob = [&](std::uint64_t checksum) {
+        auto text = take("cluster/" + cluster::blob_name(checksum));
+        is_whole = is_whole && hash_of(text) == checksum;
+        return text;
+    };
+    for (const auto* name : cluster::kIndexes) {
+        const auto index = take(std::string("cluster/") + name);
+        if (!cluster::parse_store(index, read_blob, monotonic_now(), wall_offset_ns()) || !is_whole)
+            return refusal("its state is damaged, or has the format of another version of lvsd");
+    }
+    take("cluster.key");
+    if (const auto handoff = take("handoff"); !handoff.empty() && !director::parse_handoff(handoff, {}).damage.empty())
+        return refusal("its overrides are damaged");
+    std::error_code ignored;
+    for (const auto& former : std::filesystem::directory_iterator(plan.state_dir + "/cluster", ignored))
+        plan.files.try_emplace(former.path().string());
+    return {};
+}
+
+// Takes the files that the configuration names out of `rest`. A file with a relative name stays beside the main file.
+Result<void> plan_files(const boost::json::value& manifest, Entries& rest, Plan& plan) {
+    config::Texts texts;
+    std::set<std::string> restricted;
+    for (const auto& each : manifest.at("files").as_array()) {
+        const std::string path(each.at("path").as_string());
+        if (!path.starts_with('/') || !rest.contains(name_of_file(path))) return refusal("it lacks " + path);
+        texts.emplace(path, rest.at(name_of_file(path)).text);
+        if (each.at("restricted").as_bool()) restricted.insert(path);
+    }
+    const auto loaded =
+        config::load(std::string(manifest.at("config").as_string()), checkers::kinds(), plan.summary.director, &texts);
+    if (!loaded.config)
+        return refusal("this lvsd refuses its configuration: " + config::to_string(loaded.diagnostics.front()));
+    const auto matching = [&texts](const std::string& pattern) {
+        std::vector<std::string> out;
+        for (const auto& [path, text] : texts)
+            if (::fnmatch(pattern.c_str(), path.c_str(), FNM_PATHNAME | FNM_PERIOD) == 0) out.push_back(path);
+        return out;
+    };
+    const auto folder = std::filesystem::path(plan.config).parent_path();
+    const auto& sources = loaded.sources.files;
+    std::set<std::string> taken;
+    for (const auto& path : named_files(loaded, matching)) {
+        if (!texts.contains(path)) continue;  // only this machine has it
+        auto place = path;
+        if (const auto source = std::ranges::find(sources, path, &config::Sources::File::path); source != sources.end())
+            place = source->name.empty() ? plan.config : (folder / source->name).string();
+        plan.files[place] = rest.at(name_of_file(path));
+        plan.summary.files.push_back(place);
+        if (restricted.contains(path)) plan.secrets.insert(place);
+        taken.insert(name_of_file(path));
+    }
+    if (!plan.files.contains(plan.config)) return refusal("it has no configuration");
+    std::erase_if(rest, [&taken](const auto& entry) { return taken.contains(entry.first); });
+    for (const auto& pattern : loaded.sources.written_patterns)
+        for (const auto& path : config::files_matching(folder / pattern))
+            plan.files.try_emplace(path);
+    return {};
+}
+
+Result<Plan> plan_of(Entries rest, const Request& request) {
+    std::erase_if(rest, [](const auto& entry) { return entry.second.is_folder || entry.first.starts_with("edited/"); });
+    const auto found = rest.extract("manifest.json");
+    if (!found) return refusal("it has no manifest.json");
+    const auto manifest = boost::json::parse(found.mapped().text);
+    const auto text = [&manifest](const char* key) { return std::string(manifest.at(key).as_string()); };
+    if (manifest.at("format").as_int64() != kFormat) return refusal("it needs lvsd " + text("version"));
+    Plan out{.config = request.config.empty() ? text("config") : request.config,
+             .state_dir = request.state_dir.empty() ? text("state_dir") : request.state_dir,
+             .summary = {text("director"), manifest.at("taken_us").as_int64()}};
+    if (!out.config.starts_with('/') || !out.state_dir.starts_with('/')) return refusal("its paths are not absolute");
+    auto done = plan_files(manifest, rest, out);
+    if (done) done = plan_state(rest, out);
+    if (!done) return std::unexpected(done.error());
+    if (!rest.empty())
+        return refusal(fmt::format("it has {}, which its configuration does not name", rest.begin()->first));
+    return out;
+}
+
+// ---- this machine -----------------------------------------------------------------------------------------
+
+// As the package leaves it, even if lvsd has run since.
+bool is_blank(const Plan& plan, const Request& request) {
+    if (std::filesystem::exists(plan.state_dir + "/cluster.key")) return false;
+    if (cluster::read_store(plan.state_dir).store.history.size() > 1) return false;
+    if (!std::filesystem::exists(plan.config)) return true;
+    const auto present = config::load(plan.config, checkers::kinds(), request.director).config;
+    return present && present->routers.empty() && present->services.empty();
+}
+
+// Drops the files from the plan that are as they should be. Returns the texts that the others would lose.
+Result<config::Texts> compare_with_disk(Plan& plan, const Request& request) {
+    const bool has_nothing = is_blank(plan, request);
+    config::Texts out;
+    for (auto& [path, next] : std::exchange(plan.files, {})) {
+        if (std::filesystem::exists(path)) {
+            if (!std::filesystem::is_regular_file(path)) return refusal(path + " is no plain file; move it away");
+            const auto present = read_file(path);
+            if (!present) return std::unexpected(present.error());
+            if (next && next->text == *present) continue;
+            const bool is_own = path == plan.config || path.starts_with(plan.state_dir + "/cluster/") ||
+                                path == plan.state_dir + "/handoff";
+            if (!request.force && !(has_nothing && is_own))
+                return refusal(
+                    fmt::format("the archive would replace or remove {}; to restore it anyway, add --force", path));
+            out.emplace(path, *present);
+        }
+        plan.files.emplace(path, std::move(next));
+    }
+    return out;
+}
+
+// The copies come first, then the mark that stops lvsd, then the files.
+Result<void> stage(Plan& plan, const config::Texts& former, StagedFiles& staged) {
+    auto done = staged.make_folder(plan.state_dir + "/cluster", 0700);
+    const auto copies = fmt::format("{}/before-restore-{}", plan.state_dir, wall_clock_ns() / 1000);
+    if (done && !former.empty()) {
+        done = staged.make_folder(copies, 0700);
+        plan.summary.notes.push_back(fmt::format("The former files are in {}.", copies));
+    }
+    for (const auto& [path, text] : former)
+        if (done) done = staged.add(copies + std::filesystem::path(path).lexically_normal().string(), {text});
+    if (done) done = staged.add(cluster::restore_mark(plan.state_dir), {});
+    for (const auto& [path, next] : plan.files)
+        if (done && next) done = staged.add(path, *next, plan.secrets.contains(path));
+    return done;
+}
+
+Result<Summary> carry_out(Plan plan, const Entries& entries, const Request& request) {
+    StagedFiles staged(entries);
+    if (const auto made = staged.make_folder(plan.state_dir, 0750); !made) return std::unexpected(made.error());
+    const auto lock = open_without_waiting(plan.state_dir);
+    if (!lock) return fail_errno(errno, "run this as root; cannot open " + plan.state_dir);
+    const bool is_locked = ::flock(lock.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    if (is_locked || call_warden(request.socket, std::chrono::seconds(1)))
+        return refusal("lvsd or its warden is running; stop it first: systemctl stop lvsd");
+    const auto former = compare_with_disk(plan, request);
+    if (!former) return std::unexpected(former.error());
+    auto done = stage(plan, *former, staged);
+    if (done) done = staged.commit();
+    if (!done) return std::unexpected(done.error());
+    for (const auto& [path, next] : plan.files)
+        if (!next && std::filesystem::remove(path)) sync_directory_of(path);
+    cluster::remove_journal(plan.state_dir);
+    std::filesystem::remove(request.socket + ".handoff");  // the spare copy would win over the restored one
+    std::filesystem::remove(cluster::restore_mark(plan.state_dir));
+    sync_directory_of(cluster::restore_mark(plan.state_dir));
+    std::ranges::copy(staged.notes(), std::back_inserter(plan.summary.notes));
+    return plan.summary;
+}
+
+}  // namespace
+
+Result<Summary> restore(const Request& request) {
+    const auto unusable = [&request](const std::string& why) {
+        return refusal(fmt::format("{} is no usable backup of lvsd: {}. Nothing has changed", request.archive, why));
+    };
+    std::error_code error;
+    if (std::filesystem::file_size(request.archive, error) > kMaxArchive)
+        return unusable(error ? error.message() : "it is too large");
+    const auto bytes = read_file(request.archive);
+    if (!bytes) return std::unexpected(bytes.error());
+    Result<Entries> entries;
+    Result<Plan> plan;
+    try {
+        entries = unpack(*bytes);
+        if (!entries) return unusable(to_string(entries.error()));
+        plan = plan_of(*entries, request);
+    } catch (const std::exception&) {  // Boost.JSON throws
+        return unusable("its manifest or a name in it is damaged");
+    }
+    if (!plan) return unusable(to_string(plan.error()));
+    return carry_out(*std::move(plan), *entries, request);
+}
+
+}  // namespace lvs::backup
