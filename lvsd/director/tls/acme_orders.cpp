@@ -90,6 +90,7 @@ bool AcmeOrders::has_settings(const AcmeAttempt& attempt) const {
 
 // A certificate of another CA serves until the configured one has issued a valid successor.
 void AcmeOrders::read(Time now, const cluster::ReplicatedSet& set, const TlsFacts& facts) {
+    const auto former = hosts_;
     for (auto& [name, host] : hosts_)
         host = {.served = {}, .newest = {}, .attempt = {}, .seen_due = host.seen_due, .asked = host.asked};
     const auto date = [](const AcmeCertificate& each) { return std::pair(each.info.begins, each.info.expires); };
@@ -102,6 +103,11 @@ void AcmeOrders::read(Time now, const cluster::ReplicatedSet& set, const TlsFact
         if (!host.served || merit(item.value) > merit(host.served->value)) host.served = item;
         if (item.value.directory != settings_.directory) continue;
         if (!host.newest || date(item.value) > date(host.newest->value)) host.newest = item;
+    }
+    // A director with a wrong clock may have replaced a valid certificate with an invalid one.
+    for (const auto& [name, host] : former) {
+        const bool was_valid = host.served && is_valid_at(host.served->value.info, wall_);
+        if (was_valid && text_of(name) && !has_valid(name)) hosts_.at(name).served = host.served;
     }
     const auto progress = [](const AcmeAttempt& each) { return std::pair(each.number, !each.is_running); };
     for (const auto& item : set.all<AcmeAttempt>()) {

@@ -329,7 +329,19 @@ void SharedFiles::update(Time now, std::int64_t wall, cluster::ReplicatedSet& se
     mark_lost_files(set, facts, local);
     if (facts.is_settled) publish(now, set, facts, local, {});  // a rank must exceed those of the other directors
     if (missing_ == MissingFiles::remove_also_overwritten) erase_overwritten(set, facts, local);
-    in_use_ = merged(by_path(set), facts, local, has_begun_ ? missing_ : MissingFiles::retain);
+    auto next = merged(by_path(set), facts, local, has_begun_ ? missing_ : MissingFiles::retain);
+    // A director with a wrong clock may have replaced a valid item with an invalid one.
+    for (auto& [path, file] : next.files_) {
+        const auto former = in_use_.files_.find(path);
+        if (former == in_use_.files_.end() || file.text.empty() || is_valid_at(file.info, wall)) continue;
+        if (!is_valid_at(former->second.info, wall)) continue;
+        const auto director = std::exchange(file, former->second).director;
+        file.fault =
+            "the file on " + director +
+            " has expired, or is not valid yet; lvsd uses the former certificate until it restarts. Check the clocks";
+        next.update_faults();
+    }
+    in_use_ = std::move(next);
     missing_ = MissingFiles::retain;
     has_begun_ = true;
     if (!facts.is_settled) return;

@@ -91,12 +91,14 @@ std::vector<Action> history_of(std::uint64_t seed) {
 
 void World::play(const std::vector<Action>& actions) {
     write_files(delays_, Edit::none);
+    certificates.renew_files();
     for (auto& host : hosts)
         start(host);
     wait(10s);
     if (is_replicated && hosts.front().key.empty()) make_cluster();
     for (const auto& action : actions) {
         if (has_snapshots_) age_machines();
+        certificates.act(action.seed);
         act(action);
         disturb_etcd();
         wait(action.pause);
@@ -109,6 +111,8 @@ void World::play(const std::vector<Action>& actions) {
 void World::run(const std::vector<Action>& actions) {
     play(actions);
     heal();
+    certificates.heal();
+    certificates.check_end();
     for (auto& host : hosts)
         check_settled(host);
     if (is_replicated) check_same_overrides();

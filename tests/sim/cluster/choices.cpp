@@ -58,8 +58,9 @@ void World::check_listed(Host& host, const ipvs::Command& command) {
 // Clients keep their server while nothing happens to it, through restarts, reboots, failovers and preemption.
 void World::check_no_failback() {
     const auto is_doubtful = [this](const Host& host) {
-        return host.had_bad_disk || (host.daemon && host.daemon->desired().is_running() &&
-                                     host.daemon->desired().written->services != config_.services);
+        return host.had_bad_disk ||
+               (host.daemon && host.daemon->desired().is_running() &&
+                host.daemon->desired().written->services != certificates.added_to(config_).services);
     };
     if (!config_.cluster.channel || had_partition_ || had_dns_fault_ || std::ranges::any_of(hosts, is_doubtful))
         return served_.clear();

@@ -132,7 +132,8 @@ Observed Daemon::observe() {
         .warden_has_handoff = warden_ && wardens_handoff_ && !is_warden_starting,
         .choices = choices_of_peers(),
         .sent = &reconcile_->desired(),
-        .neighbors = desired().cluster.value.key.empty() ? std::vector<cluster::Neighbor>() : neighbors_of(members())};
+        .neighbors = desired().cluster.value.key.empty() ? std::vector<cluster::Neighbor>() : neighbors_of(members()),
+        .wall_seconds = world_.certificates.clock_of(host_)};
 }
 
 void Daemon::on_step(Time, const Outbox&) {

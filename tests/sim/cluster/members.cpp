@@ -52,11 +52,12 @@ std::vector<cluster::Item<director::AddedServer>> added_servers(const Host& host
 
 void World::make_cluster() {
     for (auto& host : hosts)
-        if (host.number != 0) join(host, hosts.front(), false);
+        if (host.number != 0) join(host, hosts.front(), certificates.is_on());
 }
 
 void World::join(Host& host, Host& sponsor, bool force) {
     const dbus::ClusterInit init{to_string(address_of(sponsor))};
+    certificates.joining = &host;
     sponsor.daemon->command(init, [this, &host, init, force](const dbus::Answer& answer) {
         const std::string token(boost::json::parse(answer.text).at("token").as_string());
         host.daemon->command(dbus::ClusterJoin{init.address, token, force}, [this, &host](const dbus::Answer& joined) {
@@ -64,6 +65,7 @@ void World::join(Host& host, Host& sponsor, bool force) {
         });
     });
     wait(5s);
+    certificates.joining = nullptr;
 }
 
 // The operator edits lvsd's own file, or names another.
@@ -117,6 +119,8 @@ void World::undo_edit(Host& host) {
 
 // Files that an operator leaves on the disk count at a start, unless lvsd knows that they are those of an open apply.
 void World::before_start(Host& host, const cluster::Store& store) {
+    const auto is_firm = [&](const auto& entry) { return serials_.at(entry.files->hash) == host.firm; };
+    if (host.had_bad_disk && std::ranges::none_of(store.history, is_firm)) host.firm = 0;  // its disk never had it
     const auto has_them = [&host](const auto& entry) { return entry.files->hash == host.files->hash; };
     if (host.before_edit && store.disk.proposed != host.files->hash && std::ranges::none_of(store.history, has_them))
         undo_edit(host);

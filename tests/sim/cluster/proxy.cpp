@@ -46,6 +46,7 @@ bool Proxy::reconcile_proxy(const std::vector<proxy::Service>& desired) {
         balancer_.emplace(*host_.memory, 0U, 1000U);
     }
     configured_ = world_.now;
+    world_.certificates.check(host_, desired);
     auto with_slots = desired;
     world_.end_sessions(host_);
     slots_->update(world_.now, with_slots);
@@ -66,6 +67,10 @@ void Proxy::update_pools(const std::vector<proxy::Service>& desired, const proxy
     }
     world_.end_sessions(host_);
     world_.check_sessions(host_);
+}
+
+void Proxy::reconcile_acme(const std::vector<director::AcmeJob>& jobs) {
+    world_.certificates.run_orders(host_, jobs);
 }
 
 void Proxy::stop_proxy() {
@@ -149,6 +154,7 @@ Proxy::Outcome Proxy::request(const Endpoint& address, const std::string& path) 
 void World::check_listeners(Host& host) {
     for (const auto& service : host.daemon->desired().config->services) {
         if (service.runs_on(model::Planes::ipvs) || service.protocol != model::Protocol::tcp) continue;
+        if (service.ends_tls()) continue;  // without a certificate it does not listen
         for (const auto& address : addresses_of(service))
             if (!host.daemon->worker().listens_on(address))
                 fail(host, "the status shows " + service.name + " before it listens");

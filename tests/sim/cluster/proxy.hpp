@@ -27,7 +27,7 @@ public:
     bool lacks_listener() const override { return false; }
     void update_pools(const std::vector<proxy::Service>& desired, const proxy::PoolChanges& changes) override;
     void set_ticket_secrets(const std::vector<std::string>&) override {}
-    void reconcile_acme(const std::vector<director::AcmeJob>&) override {}
+    void reconcile_acme(const std::vector<director::AcmeJob>& jobs) override;
     void carry_out(const director::KillOrphanedProxies&) override {}
     void detach_proxy() override { is_detached_ = true; }
     void stop_proxy() override;

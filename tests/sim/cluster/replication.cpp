@@ -108,6 +108,10 @@ cluster::Blob World::add_files(config::Loaded loaded) {
 director::ConfigLoaded World::load(const Host& host, const cluster::Blob& files) const {
     director::ConfigLoaded out{.loaded = files_.at(files->hash)};
     if (out.loaded.config) out.files.cluster = out.loaded.config->cluster;
+    if (out.loaded.config) {
+        out.loaded.config = certificates.added_to(*std::move(out.loaded.config));
+        out.files.certificates = certificates.files_of(host);
+    }
     out.files.key = host.key;
     out.files.bundle = files;
     out.files.texts = {files->hash};
@@ -140,6 +144,11 @@ void Daemon::carry_out(director::WriteFiles& write) {
         world_.say(&host_, "wrote " + (write.files ? write.files->text : "the key"));
         after(world_.delay(5ms), [this, done] { handle(done); });
     });
+}
+
+// The file may have changed since the reload has read it.
+void Daemon::watch_certificates(const director::Files&) {
+    after(1s, [this] { world_.certificates.read_files(host_); });
 }
 
 cluster::Store Daemon::read_store() const {

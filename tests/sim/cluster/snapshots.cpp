@@ -11,7 +11,8 @@ namespace lvs::sim {
 namespace {
 
 Host::Image image_of(const Host& host) {
-    return {host.before_edit ? host.before_edit->first : host.files, host.store, host.handoff, host.past};
+    return {host.before_edit ? host.before_edit->first : host.files, host.store, host.handoff, host.past,
+            host.certificates};
 }
 
 // A new installation that has not met a member applies only for itself, which needs the same cure.
@@ -47,13 +48,14 @@ void World::replace_disk(Host& host, Random& random) {
         host.is_clone = true;
     } else {
         say(&host, "is installed anew with " + image.files->text);
-        image = {image.files, {}, {}, {}};
+        image = {image.files, {}, {}, {}, certificates.of_new_installation(random)};
         host.snapshot = image;
         ++host.installations;
     }
     host.files = image.files;
     host.store = image.store;
     host.handoff = image.handoff;
+    host.certificates = image.certificates;
     host.past = image.past;
     host.firm = host.newest = 0;
     host.before_edit.reset();

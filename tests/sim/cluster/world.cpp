@@ -29,7 +29,8 @@ director::FullNatFacts full_nat_facts(const Host& host, const model::Config& con
     return out;
 }
 
-World::World(std::uint64_t seed, bool transcribes) : with_transcript(transcribes), delays_(seed) {
+World::World(std::uint64_t seed, bool transcribes)
+    : certificates(*this, seed), with_transcript(transcribes), delays_(seed) {
     auto first = first_config(delays_);
     first.cluster.channel = has_link(seed);
     if (has_witness(seed)) first.cluster.witness = model::Witness{{"https://10.9.0.9:2379"}};

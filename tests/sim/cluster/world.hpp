@@ -28,6 +28,7 @@
 #include "lvsd/model/pools.hpp"
 #include "lvsd/peers/bulk_sync.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
+#include "tests/sim/cluster/certificates.hpp"
 #include "tests/sim/cluster/proxy.hpp"
 #include "tests/sim/random.hpp"
 #include "tests/sim/witness/etcd.hpp"
@@ -183,6 +184,7 @@ struct Host {
     cluster::Blob files;  // the configuration; World::load() has its content
     std::optional<std::pair<cluster::Blob, cluster::Blob>> before_edit;  // the files before and for an open apply
     std::string key;
+    CertificateDisk certificates;
     std::optional<cluster::StoreFiles> store;
     Duration clock_error{};                     // the wall clock is wrong by this
     std::optional<std::string> handoff, spare;  // the spare copy is in memory
@@ -194,6 +196,7 @@ struct Host {
         std::optional<cluster::StoreFiles> store;
         std::optional<std::string> handoff;
         std::set<std::size_t> past;
+        CertificateDisk certificates{};
     };
     std::optional<Image> snapshot;
     std::uint64_t installations = 0;
@@ -309,7 +312,6 @@ private:
     void set_advert_members(const std::vector<model::AdvertMember>&) override {}
     void carry_out(const director::SendGarp&) override {}
     void watch_config(const director::Files&) override {}
-    void watch_certificates(const director::Files&) override {}
     void stop_watching() override {}
     void configure_outputs(const model::Config&) override {}
     void on_reloading() override {}
@@ -321,6 +323,7 @@ private:
     // replication.cpp
     void carry_out(const director::ReadConfig& read, const director::Files& in_force) override;
     void carry_out(director::WriteFiles& write) override;
+    void watch_certificates(const director::Files&) override;
     void write_store(const director::Versioned<cluster::Store>& store) override;
     [[nodiscard]] cluster::Store read_store() const;
 
@@ -482,6 +485,7 @@ public:
 
     Time now = Time(1h);
     std::vector<Host> hosts;
+    Certificates certificates;
     std::set<IpAddress> dead;
     std::map<std::string, IpAddress> dns;
     bool dns_fails = false, is_partitioned = false, is_over = false;
