@@ -376,6 +376,14 @@ void World::planned_reload(Host& host, Random& random, Edit wanted) {
     });
     wait(2s);
     if (*promises) promise_ = offered();
+    // A master that has no server for a service yields to a member that gets one.
+    for (const auto& other : hosts) {
+        if (!promise_ || !is_replicated || &other == &host) continue;
+        const auto is_unserved = [](const auto& service) { return service.state >= engine::ServiceState::sorry; };
+        if (std::ranges::none_of(other.daemon->status().services, is_unserved)) continue;
+        const auto role = fmt::format("d{} as master", other.number);
+        std::erase_if(*promise_, [&role](const std::string& thing) { return thing.starts_with(role); });
+    }
     host.daemon->command(local_apply(false), [this, &host, promises](const dbus::Answer& answer) {
         if (*promises && answer.error) fail(host, "a harmless reload is refused: " + answer.error_text);
     });
