@@ -299,6 +299,9 @@ Mastership::Plan Mastership::plan_for(const Group& group, const Other& other) co
         if (is_better || (out.motive == Motive::none && wins_tie)) return {};
         out.motive = Motive::second_master;
     } else if (theirs.wants_to_preempt && !is_better && out.motive != Motive::cut_off) {
+        // A backup that has just restarted does not know yet that it is mute. So its answer on that network must prove it.
+        const auto is_silent = [&other](const auto& each) { return !other.partner->working.contains(each.interface); };
+        if (std::ranges::all_of(group.config.elections, is_silent)) return {};
         out.motive = Motive::preemption;
         out.wait = {};
     } else if (out.motive == Motive::no_server) {
