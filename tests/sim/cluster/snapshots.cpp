@@ -80,12 +80,18 @@ void World::join_clones() {
 
 // As the alert advises.
 void World::resolve_forks() {
-    const auto forked = std::ranges::find_if(hosts, has_fork);
+    // If all directors are installed anew, no history may be left. The operator then acts on "another configuration".
+    const bool are_all_new = std::ranges::count(hosts, 0U, &Host::installations) == 0;
+    const auto forked = std::ranges::find_if(hosts, [are_all_new](const Host& host) {
+        return has_fork(host) || (are_all_new && std::ranges::any_of(host.daemon->members(), &peers::Member::differs));
+    });
     if (forked == hosts.end()) return;
-    if (!may_fork_) fail(*forked, "it has a fork, although each revision was made from the one before");
+    if (has_fork(*forked) && !may_fork_)
+        fail(*forked, "it has a fork, although each revision was made from the one before");
     const auto files = forked->daemon->desired().files->bundle;
     other_files[files->text] = files;
     allow_return(files);
+    unconfirmed_.erase(files->hash);  // this apply needs no confirmation
     say(&*forked, "resolves the fork");
     forked->daemon->command(dbus::Apply{files->text, true});
     wait(25s);
