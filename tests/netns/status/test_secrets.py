@@ -10,6 +10,7 @@ import shutil
 import socket
 import socketserver
 import subprocess
+import tempfile
 import threading
 
 import pytest
@@ -25,7 +26,7 @@ AS_NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 ROUTER = {"interface": "eth0", "vrid": 51, "addresses": ["192.0.2.10/24"]}
 # Valid values of secret keys, where the marker alone is none. The kernel would show the arguments of a program that runs.
 FORMS = {"path": "/@?token=@", "header": "X-@: @", "query": "@=@", "redirect": "https://example.org/@", "rewrite": "/@/",
-         "error_pages": "503: @",
+         "error_pages": "503: @", "proxy": "http://@.example.org:3128",
          **dict.fromkeys(["headers", "set_headers", "add_headers", "set_response_headers", "add_response_headers"], "X-Key: @")}
 PROGRAMS = {"command", "script", "notify", "dns_hook"}
 
@@ -41,6 +42,13 @@ def text_keys() -> list[tuple[str, str, dict]]:
             place = f"check {keys['kind']['enum'][0]}" if name == "check" and keys else name
             found += [(place, key, about) for key, about in keys.items() if about.get("type") not in ("integer", "boolean", "object")]
     return found
+
+
+@functools.cache
+def eab_key_file():
+    file = tempfile.NamedTemporaryFile(buffering=0)
+    file.write(b"a2V5\n")
+    return file
 
 
 def toml(value) -> str:
@@ -75,6 +83,8 @@ def tables_with(number: int, place: str, setting: dict) -> dict:
         return router(**setting)
     if place in lists:
         return router(**{lists[place]: [setting]})
+    if "eab_key_id" in setting:
+        return {place: {"eab_key_file": eab_key_file().name, **setting}}
     is_named = place in ("tracker", "sync_group", "server_template", "server_group", "director")
     return {f"{place}.n{number}" if is_named else place: setting}
 

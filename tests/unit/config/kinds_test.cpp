@@ -16,9 +16,10 @@
 namespace lvs::config {
 namespace {
 
-// Every file named holds the same text.
+// Nearly every file holds the same text.
 Result<std::string> read_any(const std::string& path) {
     if (path == "/missing") return fail_errno(ENOENT, "");
+    if (path.ends_with("eab.key")) return "a2V5";
     return "no such thing";
 }
 
