@@ -7,6 +7,8 @@ namespace lvs::witness {
 
 void Promises::begin_round(Time now) {
     stamp_ = std::max(now, stamp_ + Duration(1));
+    recent_stamps_.insert(stamp_);
+    recent_stamps_.erase(recent_stamps_.begin(), recent_stamps_.lower_bound(stamp_ - kPromise));
 }
 
 peers::Vote Promises::give(Time now, DirectorId to, Duration stamp, std::vector<IpAddress> addresses) {
@@ -34,7 +36,7 @@ std::set<DirectorId> Promises::voters() const {
 
 void Promises::on_promise(DirectorId from, const peers::Vote& promise) {
     const Time stamp(promise.stamp);
-    if (!others_.contains(from) || stamp <= started_ || stamp > stamp_ || stamp + kPromise < stamp_) return;
+    if (!others_.contains(from) || !recent_stamps_.contains(stamp)) return;
     known_to_[from] = promise.directors;
     const auto all = voters();
     for (const auto& address : promise.addresses) {

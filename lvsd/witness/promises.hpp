@@ -45,6 +45,7 @@ private:
 
     DirectorId own_;
     Time started_, stamp_;
+    std::set<Time> recent_stamps_;  // a claim from before a reboot can have any other time
     std::set<DirectorId> others_;
     std::map<DirectorId, std::vector<DirectorId>> known_to_;  // as in their last promises
     std::map<IpAddress, Entry> entries_;
