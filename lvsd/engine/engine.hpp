@@ -85,6 +85,7 @@
 
 #include "ipvs/ipvs.hpp"
 #include "lvsd/base/base.hpp"
+#include "lvsd/model/finding.hpp"
 #include "lvsd/model/identity.hpp"
 #include "lvsd/model/model.hpp"
 #include "lvsd/model/states.hpp"
@@ -318,6 +319,7 @@ struct Verdict {
     std::optional<std::uint16_t> weight_percent = std::nullopt;  // the share of its weight that the server requests
     bool is_assumed = false;  // from `start` in the configuration: the check has not run yet
     Role role = Role::unknown;
+    model::Finding finding{};
 };
 
 struct Run {  // one run of a check
