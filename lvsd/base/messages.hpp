@@ -45,6 +45,7 @@ inline constexpr EventId bus_lost{"bus-lost", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e0e"
 inline constexpr EventId bus_ready{"bus-ready", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e40"};
 inline constexpr EventId service_quorum{"service-quorum", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e60"};
 inline constexpr EventId service_panic{"service-panic", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e61"};
+inline constexpr EventId alert{"alert", "9a6e27d1c48b4f03b7d5e10c62f3a8b9"};
 inline constexpr EventId check_accept_local{"check-accept-local", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e63"};
 inline constexpr EventId log_lost{"log-lost", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e70"};
 inline constexpr EventId peer_state{"peer-state", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e82"};

@@ -6,13 +6,37 @@
 namespace lvs::model {
 namespace {
 
-constexpr std::array<std::string_view, 30> kEvents{
-    "start",           "stop",          "reload",        "reload-refused",      "vrrp-state",
-    "vrrp-problem",    "service-state", "server-state",  "check-state",         "worker-lost",
-    "worker-ready",    "ipvs-applied",  "ipvs-failed",   "ipvs-drift",          "override-changed",
-    "service-quorum",  "service-panic", "ipvs-setting",  "ipvs-full",           "peer-state",
-    "two-masters",     "peer-config",   "tracker-state", "self-check",          "address-conflict",
-    "ipvs-taken-over", "announcement",  "caught-up",     "certificate-renewed", "certificate-failed"};
+constexpr std::array<std::string_view, 31> kEvents{"start",
+                                                   "stop",
+                                                   "reload",
+                                                   "reload-refused",
+                                                   "vrrp-state",
+                                                   "vrrp-problem",
+                                                   "service-state",
+                                                   "server-state",
+                                                   "check-state",
+                                                   "worker-lost",
+                                                   "worker-ready",
+                                                   "ipvs-applied",
+                                                   "ipvs-failed",
+                                                   "ipvs-drift",
+                                                   "override-changed",
+                                                   "service-quorum",
+                                                   "service-panic",
+                                                   "ipvs-setting",
+                                                   "ipvs-full",
+                                                   "peer-state",
+                                                   "two-masters",
+                                                   "peer-config",
+                                                   "tracker-state",
+                                                   "self-check",
+                                                   "address-conflict",
+                                                   "ipvs-taken-over",
+                                                   "announcement",
+                                                   "caught-up",
+                                                   "certificate-renewed",
+                                                   "certificate-failed",
+                                                   "alert"};
 
 constexpr std::array kGlobal{
     with_impact(

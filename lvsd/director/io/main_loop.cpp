@@ -307,6 +307,7 @@ StatusPublisher::Snapshot MainLoop::publish(StatusPublisher::Cause cause) {
     const auto extent = is_wanted || !has_many_routes(*desired().config) ? Extent::full : Extent::summary;
     auto snapshot = std::make_shared<state::Snapshot>(read_status(extent));
     if (desired().is_serving()) operators_.set_status_line(status_line(*snapshot));
+    if (desired().is_serving()) operators_.emit_alerts(snapshot->daemon.alerts);
     links_.channel().show(*snapshot, readings_.wall_offset_ns);
     if (extent == Extent::summary) return nullptr;
     stats_.certificates = desired().tls->expiries();

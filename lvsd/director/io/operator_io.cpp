@@ -92,6 +92,18 @@ void OperatorIo::emit(events::Event event, Time when) {
     callbacks_.on_change();
 }
 
+void OperatorIo::emit_alerts(const std::vector<state::Alert>& alerts) {
+    const auto now = monotonic_now();
+    for (auto& event : alerts_.update(now, alerts))
+        emit(std::move(event), now);
+    const auto due = alerts_.deadline();
+    if (!due) return;
+    alert_timer_.expires_after(*due - now);
+    alert_timer_.async_wait([this](error_code error) {
+        if (!error) callbacks_.on_change();
+    });
+}
+
 void OperatorIo::carry_out(const LogWarning& line) {
     log(Level::warning, ev::reload, to_string(line.warning));
 }
@@ -111,6 +123,7 @@ void OperatorIo::on_ready() {
 void OperatorIo::on_stopping() {
     manager_.stopping();
     publisher_.stop();
+    alert_timer_.cancel();
 }
 
 void OperatorIo::set_status_line(std::string line) {

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "lvsd/dbus/io/dbus.hpp"
 #include "lvsd/director/io/callbacks.hpp"
@@ -21,6 +22,7 @@
 #include "lvsd/director/loop/drivers.hpp"
 #include "lvsd/metrics/io/server.hpp"
 #include "lvsd/runtime/runtime.hpp"
+#include "lvsd/state/alert_events.hpp"
 #include "lvsd/state/problems.hpp"
 
 namespace lvs::director {
@@ -46,7 +48,8 @@ public:
     void flush_events() override { backlog_.emit_all(); }
     void await_notify_programs() override;
 
-    void emit(events::Event event, Time when);  // every event passes through here
+    void emit(events::Event event, Time when);                  // every event passes through here
+    void emit_alerts(const std::vector<state::Alert>& alerts);  // if one has begun or ended
     void show(StatusPublisher::Snapshot snapshot) { bus_->update(std::move(snapshot)); }
     [[nodiscard]] bool is_watched() const { return bus_->is_watched(); }
     void set_status_line(std::string line);
@@ -69,6 +72,8 @@ private:
     std::map<RequestId, dbus::Reply> callers_;
     std::uint64_t requests_ = 0;
     events::Stream stream_;
+    events::AlertEvents alerts_;
+    asio::steady_timer alert_timer_{loop_};
     ChangeBacklog backlog_;
     std::optional<dbus::BusServer> bus_;
     Notifier notifier_;

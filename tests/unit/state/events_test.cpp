@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "lvsd/base/messages.hpp"
+#include "lvsd/state/alert_events.hpp"
 #include "lvsd/state/events.hpp"
 
 namespace lvs::events {
@@ -20,6 +21,23 @@ std::vector<std::uint64_t> read(const Stream& stream, std::uint64_t after) {
     for (const auto* e = stream.first_after(after); e != nullptr; e = stream.first_after(e->sequence))
         out.push_back(e->sequence);
     return out;
+}
+
+TEST(AlertEvents, ALastingUrgentAlertBeginsAndEndsOnce) {
+    const std::vector<state::Alert> alerts{{"two", "", "", state::AlertKind::two_primaries, true},
+                                           {"has its own event", "", "", state::AlertKind::service_down, true},
+                                           {"not urgent", "", "", state::AlertKind::clock, false}};
+    AlertEvents events;
+    EXPECT_TRUE(events.update(Time{}, alerts).empty());
+    EXPECT_TRUE(events.update(Time{}, {}).empty());
+    EXPECT_TRUE(events.update(Time{}, alerts).empty());
+    const auto due = events.deadline().value();
+    const auto begun = events.update(due, alerts);
+    ASSERT_EQ(begun.size(), 1U);
+    EXPECT_EQ(begun[0].level, Level::warning);
+    EXPECT_TRUE(events.update(due, alerts).empty());
+    EXPECT_FALSE(events.deadline());
+    EXPECT_EQ(events.update(due, {}).at(0).message, "resolved: two");
 }
 
 TEST(Stream, NumbersFromOneWithoutGaps) {
