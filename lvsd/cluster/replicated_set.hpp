@@ -52,6 +52,7 @@ enum class Kind : std::uint8_t {
     acme_certificate,
     branch_entry,
     own_files,
+    deposed_server,
 };
 
 struct Payload {

@@ -195,6 +195,24 @@ private:
     std::string target_;
 };
 
+class Reinstate : public Command {
+public:
+    void declare(CLI::App& app) override {
+        app.add_option("SERVER", target_, "SERVICE/ADDRESS:PORT; ADDRESS[:PORT] means this server in every service")
+            ->required();
+        app.footer("If clients return to it, they do not see the writes that only its successor has.");
+    }
+    int run(const Context& context) override {
+        const std::string action = "reinstate";
+        const int status = change_servers(context, {"OverrideServer", {target_, action, CallOptions{}}}, action);
+        if (status == kDone) warn_of_other_directors(context);
+        return status;
+    }
+
+private:
+    std::string target_;
+};
+
 struct Drain : ServerCommand {
     Drain() : ServerCommand("drain", Takes::timeout) {}
 };
@@ -332,6 +350,7 @@ constexpr std::array kChange{
     CommandRow{"leave", "with BGP: move the traffic to the other directors, then withdraw", make_command<Leave>},
     CommandRow{"return", "end `leave`", make_command<Join>},
     CommandRow{"weight", "set the weight of a server in place of the configured one", make_command<SetWeight>},
+    CommandRow{"reinstate", "allow a deposed primary to be chosen again", make_command<Reinstate>},
     CommandRow{"server", "add or remove a server without changing the configuration file", nullptr},
     CommandRow{"server add", "add a server to a service without changing the configuration file",
                make_command<AddServer>},

@@ -42,8 +42,8 @@ bool has_server_changed(const state::Snapshot& before, const state::Snapshot& af
         return std::tie(a.kind, a.weight, a.reason, a.is_local) == std::tie(b.kind, b.weight, b.reason, b.is_local) &&
                is_same_time(a.expires, b.expires) && (is_drained || is_same_time(a.deadline, b.deadline));
     };
-    return was->is_added != is->is_added || was->weight != is->weight || former_routes != routes ||
-           !std::ranges::equal(was->overrides, is->overrides, is_same);
+    return was->is_added != is->is_added || was->is_deposed != is->is_deposed || was->weight != is->weight ||
+           former_routes != routes || !std::ranges::equal(was->overrides, is->overrides, is_same);
 }
 
 bool changes_router(const state::Snapshot& before, std::string_view router, std::string_view action) {

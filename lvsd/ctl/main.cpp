@@ -30,7 +30,7 @@ constexpr HelpSection kHelp[] = {
     {"Show the state", "status top services servers routers checks certificates version"},
     {"Find a fault", "doctor trace watch"},
     {"Change the configuration", "plan apply confirm history rollback reload"},
-    {"Take servers out and in", "drain undrain maintenance disable enable weight server"},
+    {"Take servers out and in", "drain undrain maintenance disable enable weight reinstate server"},
     {"Move traffic between directors", "switchover failover takeover hold release leave return"},
     {"Set up", "cluster config import backup restore"},
 };

@@ -56,14 +56,24 @@ struct RenewCertificates {
 
 // ---- servers. A target is "SERVICE/SERVER", or "SERVER" in every service.
 
-enum class ServerAction : std::uint8_t { enable, disable, drain, undrain, maintenance, weight, reset_weight };
+enum class ServerAction : std::uint8_t {
+    enable,
+    disable,
+    drain,
+    undrain,
+    maintenance,
+    weight,
+    reset_weight,
+    reinstate
+};
 inline constexpr std::array kServerActions{Word{ServerAction::enable, "enable"},
                                            Word{ServerAction::disable, "disable"},
                                            Word{ServerAction::drain, "drain"},
                                            Word{ServerAction::undrain, "undrain"},
                                            Word{ServerAction::maintenance, "maintenance"},
                                            Word{ServerAction::weight, "weight"},
-                                           Word{ServerAction::reset_weight, "reset-weight"}};
+                                           Word{ServerAction::reset_weight, "reset-weight"},
+                                           Word{ServerAction::reinstate, "reinstate"}};
 constexpr auto& words(ServerAction) {
     return kServerActions;
 }

@@ -133,12 +133,18 @@ private:
         return true;
     }
 
+    void read_choice() {
+        engine::KnownChoice known{get("service"),
+                                  ipvs::parse_service_key(get("address")).value(),
+                                  {parse_endpoint(get("choice")).value(), get("host")}};
+        known.is_healthy = has("healthy") && get<bool>("healthy");
+        if (has("primary")) known.primary = engine::Choice{parse_endpoint(get("primary")).value(), get("primary_host")};
+        out_.choices.push_back(std::move(known));
+    }
+
     bool read_services() {
         if (has("owned")) out_.owned.insert(out_.owned.end(), ipvs::parse_service_key(get("owned")).value());
-        if (has("choice"))
-            out_.choices.push_back({get("service"),
-                                    ipvs::parse_service_key(get("address")).value(),
-                                    {parse_endpoint(get("choice")).value(), get("host")}});
+        if (has("choice")) read_choice();
         if (has("timer")) {
             const Duration time(get<std::int64_t>("monotonic_ns"));
             if (time < Duration{} || time > std::chrono::years(100)) return false;
@@ -206,6 +212,19 @@ private:
     json::object record_;
 };
 
+json::object record_of(const engine::KnownChoice& known) {
+    json::object out{{"choice", to_string(known.choice.server)},
+                     {"host", known.choice.host},
+                     {"service", known.service},
+                     {"address", ipvs::to_string(known.key)}};
+    if (known.is_healthy) out["healthy"] = true;
+    if (known.primary) {
+        out["primary"] = to_string(known.primary->server);
+        out["primary_host"] = known.primary->host;
+    }
+    return out;
+}
+
 json::object record_of(const FormerAddress& former) {
     json::array successors;
     for (const auto& each : former.successors)
@@ -254,11 +273,8 @@ std::string print_handoff(const Handoff& handoff, const Machine& machine) {
                         std::max<std::int64_t>(
                             0, (handoff.orders_taken.time_since_epoch().count() + machine.wall_offset_ns) / 1000)},
                        {"passed_over", json::array(handoff.passed_over.begin(), handoff.passed_over.end())}});
-    for (const auto& [service, key, choice] : handoff.choices)
-        add_line(out, {{"choice", to_string(choice.server)},
-                       {"host", choice.host},
-                       {"service", service},
-                       {"address", ipvs::to_string(key)}});
+    for (const auto& known : handoff.choices)
+        add_line(out, record_of(known));
     for (const auto& [name, elections] : handoff.routers)
         for (const auto& [interface, vrid, family] : elections)
             add_line(out,

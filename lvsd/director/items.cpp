@@ -4,6 +4,7 @@
 #include <lvsd/director/items.pb.h>
 
 #include "lvsd/cluster/schema.hpp"
+#include "lvsd/director/cluster/primaries.hpp"
 #include "lvsd/director/cluster/server_orders.hpp"
 #include "lvsd/director/tls/acme_orders.hpp"
 #include "lvsd/director/tls/shared_files.hpp"
@@ -16,6 +17,7 @@ LVS_PROTO_FIELDS(director::ServerRef, service, address, server, host);
 LVS_PROTO_FIELDS(director::ServerOrder, id, target, action, reason, weight, timeout, expires, director, replaces,
                  former);
 LVS_PROTO_FIELDS(director::AddedServer, target, weight, route);
+LVS_PROTO_FIELDS(director::DeposedServer, target, successor);
 LVS_PROTO_FIELDS(proxy::CertificateInfo, names, issuer, begins, expires);
 LVS_PROTO_FIELDS(director::SharedFile, path, owner, owner_name, rank, info, is_removed, is_self_signed, overwritten_on);
 LVS_PROTO_FIELDS(director::TicketKey, secret, rank, revokes);
@@ -32,6 +34,7 @@ namespace lvs::cluster {
 
 LVS_ENCODING(director, ServerOrder);
 LVS_ENCODING(director, AddedServer);
+LVS_ENCODING(director, DeposedServer);
 LVS_ENCODING(director, SharedFile);
 LVS_ENCODING(director, TicketKey);
 LVS_ENCODING(director, AcmeAccount);

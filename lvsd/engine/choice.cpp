@@ -6,7 +6,7 @@
 //   2. The chosen server stays while it can serve or has no verdict yet. With `failback`, an earlier server that has
 //      passed its checks replaces it, unless the chosen one says that it is the primary.
 //   3. The first server that can serve is chosen, by tier and then in the order of the file. The choice waits for the
-//      first verdicts of earlier servers.
+//      first verdicts of earlier servers. A chosen server that still lives does not yield to one that is about to fail, too.
 //   4. The last choice stays, and nothing serves. So a drain of the only primary lets its sessions finish.
 #include <algorithm>
 #include <numeric>
@@ -44,7 +44,7 @@ bool can_be_chosen(const Service& service, std::size_t index) {
 
 bool awaits_verdict(const Service& service, std::size_t index) {
     const auto& server = service.servers[index];
-    return wanted_weight(service.status.servers[index]) > 0 &&
+    return wanted_weight(service.status.servers[index]) > 0 && !service.status.servers[index].deposed_by &&
            (server.eligibility == Eligibility::unknown ||
             (server.eligibility == Eligibility::down && server.is_assumed));
 }
@@ -82,9 +82,12 @@ std::optional<Choice> next_choice(const Service& service) {
     if (service.is_deferred || (chosen && awaits_verdict(service, *chosen))) return last;
     const bool can_stay = chosen && can_be_chosen(service, *chosen);
     if (can_stay && (!service.status.config->failback || !has_passed(service.servers[*chosen]) ||
-                     service.status.servers[*chosen].role == Role::primary))
+                     service.status.servers[*chosen].claim != Claim::none))
         return last;
+    const bool lives = chosen && service.servers[*chosen].found.is_failing && !service.servers[*chosen].found.is_lost;
     for (const auto index : in_order_of_choice(service)) {
+        if (service.status.servers[index].claim == Claim::denied) continue;
+        if (lives && service.servers[index].found.is_wavering) continue;
         if (can_be_chosen(service, index) && (!can_stay || has_passed(service.servers[index])))
             return choice_of(service, index);
         if (!can_stay && awaits_verdict(service, index)) break;
@@ -99,18 +102,27 @@ void Engine::Impl::inherit_choice(Service& service, const Service* before) const
     service.is_deferred = defers_choices;
     if (before != nullptr) {
         service.followed = before->followed;
+        service.awaits_healthy_choice = before->awaits_healthy_choice && defers_choices;
         service.follows_as_backup = before->follows_as_backup;
         choice = before->status.choice;
+        service.status.primary = before->status.primary;
     }
+    const KnownChoice* stored = nullptr;
     for (const auto& known : former_choices)
         if (std::ranges::count(service.status.keys, known.key) != 0 ||
-            (!choice && known.service == service.status.config->name))
-            choice = known.choice;
+            (stored == nullptr && known.service == service.status.config->name))
+            stored = &known;
+    if (stored != nullptr) {
+        choice = stored->choice;
+        service.status.primary = stored->primary;
+        service.awaits_healthy_choice = stored->is_healthy;
+    }
     if (choice) choice = in_configuration(service, *choice);
     const auto is_used = [&](std::size_t index) {
         return service.servers[index].serves || was_in_use(service.status, service.status.servers[index]);
     };
     const auto chosen = choice ? position_of(service, choice->server) : std::nullopt;
+    if (chosen && std::exchange(service.awaits_healthy_choice, false)) service.servers[*chosen].was_healthy = true;
     if (choice && (before != nullptr || (chosen && is_used(*chosen)))) return;
     const auto order = in_order_of_choice(service);
     if (const auto used = std::ranges::find_if(order, is_used); used != order.end()) choice = choice_of(service, *used);
@@ -129,6 +141,13 @@ void Engine::follow(Time now, std::string_view service, std::optional<Endpoint> 
     follower.followed = server;
     follower.follows_as_backup = as_backup;
     impl_->reselect(now, follower, out);
+}
+
+void Engine::confirm_primary(std::string_view service) {
+    const auto found = impl_->by_name.find(service);
+    if (found == impl_->by_name.end()) return;
+    found->second->status.primary = found->second->status.choice;
+    ++impl_->generation;
 }
 
 void Engine::defer_choices(Time now, bool defers, Changes& out) {

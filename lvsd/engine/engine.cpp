@@ -15,13 +15,11 @@ void Engine::Impl::on_verdict(Time now, CheckId id, const Verdict& verdict, Chan
     auto& slot = found->second;
     ++generation;
     if (slot.state == Health::unknown) --unknown_checks;
-    slot.state = verdict.up ? Health::up : Health::down;
-    slot.is_assumed = verdict.is_assumed;
-    slot.reason = verdict.reason;
-    slot.percent = verdict.weight_percent;
-    slot.role = verdict.role;
+    take_verdict(now, slot, verdict);
     for (const auto& [user, service] : slot.users) {
+        const auto claim = service->status.servers[user.second].claim;
         ServerSelector(slots, desired, &dirty).update_server(now, *service, user.second, out);
+        after_verdict(now, *service, user.second, claim, out);
         time_ramps(now, *service);
     }
 }
@@ -84,6 +82,7 @@ std::vector<CheckId> Engine::on_failure(Time now, const ipvs::FailureReport& rep
 void Engine::on_run(Time now, CheckId id, const Run& run, Changes& out) {
     const auto before = out.size();
     impl_->on_run(now, id, run, out);
+    impl_->note_run(now, id, run, out);
     if (out.size() != before) ++impl_->generation;
 }
 void Engine::on_role(Time now, std::string_view router, Family family, bool is_master, Changes& out) {

@@ -34,6 +34,14 @@
 // With `select = "one"` a service has a choice, and no other server is in the table. So a new choice ends the connections
 // of the former one at once. choice.cpp has the rules.
 //
+// Roles. A server that denies the role of the primary loses it without `fall`, if another one claims it. A server that
+// was alive all the time needs no `rise`: a standby, a donor, or one whose check had an obstacle. A deposed server is a
+// standby, whatever it says. Donors serve if no other server can. If an obstacle hides the stored choice from the first
+// run on, that server has its stored health.
+//
+// Sessions. With on_failure = remove, a server that is gone or has lost its role leaves the table at once. Any other
+// failed server is spared: it stays with weight 0 until another one is chosen, or has passed its checks since the failure.
+//
 // lvsd-proxy serves a service with routes. Such a service has health, weights and states like any other, but no entry
 // in desired(); service_list() gives its weights. With late binding it has an entry too. If a reload ends its late
 // binding, the entry stays for the existing connections. A service with `forward = "proxy"` has no entry either. Its
@@ -67,7 +75,7 @@
 // that it no longer has), preview.cpp, plan.cpp and notice.cpp (the changes that a reload would make), via.cpp (via
 // entries), server_selector.cpp (chooses the servers of one service), drain_and_slow_start.cpp (drains, slow start,
 // timers), overrides.cpp (overrides by the operator), ejection.cpp (failed connections), convert.cpp (IPVS keys and
-// settings), choice.cpp (`select = "one"`), pools.cpp (quorum and tiers of pools).
+// settings), choice.cpp (`select = "one"`), pools.cpp (quorum and tiers of pools), findings.cpp (roles, sessions).
 //
 // Owner: the director.
 #pragma once
@@ -166,6 +174,8 @@ struct KnownChoice {
     std::string service;
     ipvs::ServiceKey key;  // one of the service's
     Choice choice;
+    bool is_healthy = false;
+    std::optional<Choice> primary{};  // as in ServiceStatus
     friend bool operator==(const KnownChoice&, const KnownChoice&) = default;
 };
 
@@ -233,6 +243,15 @@ enum class Role : std::uint8_t {
     other,    // the check fails only because of the role
 };
 
+// The word of the last run on whether a server is the primary.
+enum class Claim : std::uint8_t {
+    none,  // no check asks for that
+    denied,
+    remembered,  // the run got no answer
+    own,
+    named,  // by its cluster manager
+};
+
 struct DrainStatus {
     Time since{};
     std::optional<Time> deadline;
@@ -259,6 +278,14 @@ struct ServerStatus {
     std::map<std::size_t, PoolFault> failed_pools;  // it is up, but the checks of these pools do not pass
     std::optional<std::uint16_t> asked_percent;     // the percentage of its weight that its checks request
     Role role = Role::unknown;
+    Claim claim = Claim::none;
+    // If the last run has found this: a time at which it was true.
+    std::optional<Time> seen_as_replica, named_by_manager;
+    std::optional<Endpoint> deposed_by;     // see Engine::set_deposed()
+    std::string obstacle;                   // the reason of a check that has one (model::is_obstacle()); empty: none
+    std::optional<CheckId> hindered_check;  // that check
+    bool is_healthy = false;                // by its checks, whatever its state
+    bool is_last_resort = false;            // a donor that counts as ready
     bool is_displaced = false;  // its service selects one server, and this is another: it must have no connections
     bool has_sessions = false;  // it drains, and still gets the requests that have its sticky cookie
     std::optional<DrainStatus> drain;
@@ -289,6 +316,7 @@ struct ServiceStatus {
     Late late = Late::no;
     std::uint32_t servers_up = 0;       // with the standbys
     std::optional<Choice> choice;       // it stays while no server can serve
+    std::optional<Choice> primary;      // see Engine::confirm_primary()
     std::vector<ServerStatus> servers;  // in file order, then the sorry server, then removed servers that drain
     std::vector<PoolStatus> pools;      // parallel to config->pools
     std::vector<std::vector<std::size_t>> pool_servers;  // for each pool, the positions in `servers`
@@ -396,6 +424,12 @@ public:
     // Makes `server` the choice of this service, whatever its health. Absent, or no server of it: the engine chooses.
     // `is_backup`: the clients are on another director, so a failure of `server` here does not make the service down.
     void follow(Time now, std::string_view service, std::optional<Endpoint> server, bool is_backup, Changes& out);
+    // Remembers the present choice as ServiceStatus::primary, also through reloads.
+    void confirm_primary(std::string_view service);
+    // Sets all deposed servers of a service with `select = "one"`, each with its successor. They get no connections.
+    void set_deposed(Time now, std::string_view name, const std::map<Endpoint, Endpoint>& deposed, Changes& out);
+    // The checks that should run at once, because of the verdicts since the last call.
+    [[nodiscard]] std::vector<CheckId> take_urgent_checks();
     // With true, every service keeps its choice or stays without one, because the configuration still lacks servers.
     void defer_choices(Time now, bool defers, Changes& out);
     // An override for an unknown server takes effect when the server appears. An absent `value` removes the override.

@@ -62,6 +62,13 @@ struct PoolChecks {
     Health health = Health::unknown;
 };
 
+struct Findings {              // the sum over the checks of a server
+    bool is_wavering = false;  // the last run of a check has failed
+    bool is_failing = false;   // a check is down, and not because of the role
+    bool is_lost = false;      // it is gone, or has lost its role
+    bool is_donor = false;     // it is down only because of that
+};
+
 struct Server {
     ipvs::DestSettings dest;  // all but the weight
     bool needs_any = false;   // one passing check is enough; false: all must pass
@@ -80,6 +87,10 @@ struct Server {
     Sessions sessions;
     std::map<std::size_t, PoolChecks> pool_checks;  // by pool; empty unless its pools check it differently
     Failures failures;
+    Findings found;
+    bool was_healthy = false;  // the stored choice, or a named primary, until all its checks have got an answer
+    bool may_have_sessions = false;
+    std::optional<Time> spared_since;
 };
 
 struct Sums {
@@ -90,8 +101,17 @@ struct Sums {
     std::size_t other_role = 0;
     std::size_t partly_down = 0;  // ready, but down in some of their pools
     std::size_t serving = 0;
-    std::size_t ejected = 0;  // ready servers that are ejected
+    std::size_t ejected = 0;            // ready servers that are ejected
+    std::size_t usable = 0;             // ready servers that have a weight and are no donors
+    std::size_t claims = 0, named = 0;  // usable servers with at least this Claim
+    std::size_t donors = 0;
     std::array<std::int64_t, kTiers> ready_weight{};
+};
+
+struct Standing {  // the facts about other servers on which the eligibility of a server depends
+    Claim best_claim = Claim::none;
+    bool uses_donors = false;
+    friend bool operator==(const Standing&, const Standing&) = default;
 };
 
 struct Mode {
@@ -117,15 +137,18 @@ struct Service {
     std::optional<std::size_t> sorry;
     std::size_t configured = 0;  // servers[0, configured) are the configured ones, without the sorry server
     Sums sums;
+    Standing standing;
     Mode mode;
+    std::set<std::size_t> spared;  // positions in `servers`; empty with `select = "one"`
     PoolIndex pools;
     bool is_evaluated = false;
     bool has_started = false;          // the health of all its servers has once been known
     std::optional<Endpoint> followed;  // see Engine::follow()
     bool follows_as_backup = false;
-    bool is_deferred = false;                              // see Engine::defer_choices()
-    std::optional<Time> revived;                           // when the first server came back after an outage
-    std::optional<Time> due;                               // the time of the next drain timeout or slow start step
+    bool awaits_healthy_choice = false;  // the stored choice was healthy, and its name has no address yet
+    bool is_deferred = false;            // see Engine::defer_choices()
+    std::optional<Time> revived;         // when the first server came back after an outage
+    std::optional<Time> due;             // the time of the next drain timeout or slow start step
     std::shared_ptr<const model::VirtualService> leaving;  // the last configuration of a removed service
     std::optional<ipvs::ServiceSettings> found;            // a removed service of the former lvsd: its entry's settings
     std::map<Endpoint, std::size_t> index;                 // positions in `servers`, without leaving servers
@@ -145,7 +168,14 @@ struct CheckSlot {
     std::string reason;
     std::optional<std::uint16_t> percent;
     Role role = Role::unknown;
-    std::optional<Time> hurried;                                      // when a failure report last made it run at once
+    model::Finding finding;
+    Time found = Time::min();  // `finding` was true at this time
+    std::optional<Run> last_run;
+    bool wants_primary = false;
+    bool is_ahead = false;  // `state` is up, while the checker still waits for `rise`
+    bool is_donor = false;
+    bool is_unanswered = false;                                       // it has had an obstacle since its first run
+    std::optional<Time> hurried;                                      // when the engine last made it run at once
     std::map<std::pair<std::uint64_t, std::size_t>, Service*> users;  // by serial and index
 };
 using Slots = std::map<CheckId, CheckSlot>;
@@ -170,6 +200,7 @@ public:
     void remove(const ipvs::ServiceKey& key);
 
 private:
+    void count_all(Service& service);
     void update_eligibility(Service& service, std::size_t index);
     void update_health(Service& service, std::size_t index) const;
     void update_health(std::span<const CheckId> checks, ServerStatus& status, Server& server) const;
@@ -202,7 +233,14 @@ void end_drain(ServerStatus& status, Server& server);
 // The weight of the operator's override, or else the configured weight.
 [[nodiscard]] std::int32_t wanted_weight(const ServerStatus& status);
 
+// findings.cpp
+void take_verdict(Time now, CheckSlot& slot, const Verdict& verdict);
+void apply_findings(const Slots& slots, Service& service, std::size_t index);  // corrects the health by up and down
+[[nodiscard]] Standing standing_of(const Service& service);
+void update_spared(Time now, Service& service, std::size_t index);
+
 // server_selector.cpp
+[[nodiscard]] std::string reason_of(const CheckSlot& slot);  // "tcp: connection refused"
 // The weight that the ready servers need for a quorum. The hysteresis depends on whether they have it now.
 [[nodiscard]] std::int64_t weight_for_quorum(const model::VirtualService& config, bool has_it);
 // The last tier that is needed to reach the quorum.
@@ -252,6 +290,7 @@ struct EngineState {
     ipvs::Owned former_owned;
     std::vector<KnownChoice> former_choices;
     bool defers_choices = false;
+    std::vector<CheckId> urgent_checks;
     OverrideMap overrides;
     std::set<std::pair<Time, ServerId>> expiries;
     std::map<std::pair<Time, std::uint64_t>, Service*> timers;
@@ -274,6 +313,11 @@ struct Engine::Impl : EngineState {
 
     void configure(Time now, model::Config config, Changes& out);
     void on_verdict(Time now, CheckId id, const Verdict& verdict, Changes& out);
+    void after_verdict(Time now, Service& service, std::size_t index, Claim before, Changes& out);
+    void note_run(Time now, CheckId id, const Run& run, Changes& out);
+    void hurry(Time now, const ServerStatus& server);
+    // Ends the sessions of spared servers, if the server `refuge` can take their clients.
+    void close_spared(Time now, Service& service, std::size_t refuge, Changes& out);
     void on_reason(CheckId id, bool up, std::string_view reason);
     [[nodiscard]] std::vector<CheckId> on_failure(Time now, const ipvs::FailureReport& report, Changes& out);
     void on_run(Time now, CheckId id, const Run& run, Changes& out);

@@ -148,6 +148,7 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
     service.status.state = before.status.state;
     service.status.since = before.status.since;
     service.mode = before.mode;
+    service.standing = before.standing;
     service.revived = before.revived;
     const auto& keys = service.status.keys;
     const bool shares_key = std::ranges::find_first_of(keys, before.status.keys) != keys.end();
@@ -178,6 +179,7 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
         status.reason = old_status.reason;
         status.since = old_status.since;
         status.role = old_status.role;
+        if (selects_one(service)) status.deposed_by = old_status.deposed_by;
         status.drain = old_status.drain;
         take_overrides(now, status, server, std::exchange(status.overrides, old_status.overrides));
         if (server.serves) ++service.sums.serving;

@@ -42,6 +42,11 @@ void count(Service& service, std::size_t index, bool in) {
                               return each.second.health == Health::down;
                           }));
     add(sums.ejected, ready && is_ejected(service, index));
+    const bool is_usable = ready && !server.found.is_donor && wanted_weight(status) > 0 && status.asked_percent != 0;
+    add(sums.usable, is_usable);
+    add(sums.claims, is_usable && status.claim >= Claim::own);
+    add(sums.named, is_usable && status.claim == Claim::named);
+    add(sums.donors, server.found.is_donor);
     if (ready) sums.ready_weight.at(status.tier) += in ? wanted_weight(status) : -wanted_weight(status);
 }
 
@@ -151,15 +156,9 @@ bool stays(const Service& service, std::size_t index) {
     if (!server.serves && !is_draining(status, server)) {
         if (server.eligibility == Eligibility::out || status.is_sorry) return false;
         if (server.eligibility != Eligibility::ready && config.on_failure == model::OnFailure::weight0) return true;
-        if (server.eligibility != Eligibility::ready && !server.is_back) return false;
+        if (server.eligibility != Eligibility::ready && !server.is_back && !server.spared_since) return false;
     }
     return !model::refuses_at_zero(config);
-}
-
-std::string reason_of(const CheckSlot& slot) {
-    const auto& via_mark = slot.wanted.via_mark;
-    const auto how = via_mark ? fmt::format(" through the service ({})", model::to_string(via_mark->forward)) : "";
-    return fmt::format("{}{}: {}", slot.wanted.check.kind, how, slot.reason);
 }
 
 struct Shown {
@@ -204,6 +203,11 @@ Shown shown_plain(const Service& service, std::size_t index) {
     if (status.overrides.admin) return shown_taken_out(status, server);
     if (status.is_sorry) return shown_sorry(service, server);
     if (server.health == Health::unknown) return {ServerState::starting, "no verdict yet"};
+    if (status.is_last_resort && server.serves)
+        return {ServerState::down, server.reason + "; used all the same: no node is synced"};
+    if (server.spared_since && stays(service, index))
+        return {ServerState::down, server.reason + "; its sessions stay until another server can take them"};
+    if (status.deposed_by && server.health == Health::up) return {ServerState::standby, server.reason};
     if (status.role == Role::other) return {ServerState::standby, server.reason};
     if (server.health == Health::down)
         return {ServerState::down, server.reason + (server.serves ? "; used all the same: too few are healthy" : "")};
@@ -223,6 +227,8 @@ Shown shown(const Service& service, std::size_t index) {
     for (const auto& [pool, fault] : service.status.servers[index].failed_pools)
         if (out.state == ServerState::up && !service.status.servers[index].is_leaving)
             out.reason += fmt::format("; not in pool {}: {}", service.status.config->pools[pool].name, fault.reason);
+    if (const auto& successor = service.status.servers[index].deposed_by)
+        out.reason += fmt::format("; deposed: {} has replaced it", to_string(*successor));
     if (has_sessions(service, index)) out.reason += "; sticky sessions still reach it";
     if (const auto& weight = service.status.servers[index].overrides.weight)
         out.reason += fmt::format("; weight set to {}{}{}", weight->weight.value(), weight->reason.empty() ? "" : ": ",
@@ -231,6 +237,12 @@ Shown shown(const Service& service, std::size_t index) {
 }
 
 }  // namespace
+
+std::string reason_of(const CheckSlot& slot) {
+    const auto& via_mark = slot.wanted.via_mark;
+    const auto how = via_mark ? fmt::format(" through the service ({})", model::to_string(via_mark->forward)) : "";
+    return fmt::format("{}{}: {}", slot.wanted.check.kind, how, slot.reason);
+}
 
 std::int64_t weight_for_quorum(const model::VirtualService& config, bool has_it) {
     const auto hysteresis = std::int64_t{config.quorum_hysteresis};
@@ -248,7 +260,8 @@ std::uint8_t last_tier_of(const model::VirtualService& config, const std::array<
 
 Eligibility eligibility_of(const ServerStatus& status, const Server& server) {
     if (status.is_leaving || status.overrides.admin) return Eligibility::out;
-    if (server.health == Health::down) return Eligibility::down;
+    if (status.deposed_by) return Eligibility::down;
+    if (server.health == Health::down) return status.is_last_resort ? Eligibility::ready : Eligibility::down;
     if (server.health == Health::up || server.in_use) return Eligibility::ready;
     return Eligibility::unknown;
 }
@@ -331,7 +344,10 @@ void ServerSelector::update_health(Service& service, std::size_t index) const {
 void ServerSelector::update_eligibility(Service& service, std::size_t index) {
     auto& status = service.status.servers[index];
     auto& server = service.servers[index];
-    if (!status.is_leaving) update_health(service, index);
+    if (!status.is_leaving) {
+        update_health(service, index);
+        apply_findings(slots_, service, index);
+    }
     if (server.health == Health::down) server.failures.ejection.reset();
     server.eligibility = eligibility_of(status, server);
 }
@@ -340,6 +356,7 @@ void ServerSelector::explain(Service& service, std::size_t index) {
     auto& status = service.status.servers[index];
     if (status.is_leaving) return;
     update_health(service, index);
+    apply_findings(slots_, service, index);
     status.reason = shown(service, index).reason;
 }
 
@@ -364,7 +381,8 @@ void ServerSelector::update(Time now, Service& service, std::size_t index, bool 
     // After a restart, no table shows that lvsd-proxy uses a server. So only a verdict may end its sessions.
     const bool yields_to_sorry =
         service.mode.sorry && (server.eligibility != Eligibility::unknown || config.runs_on(model::Planes::ipvs));
-    status.is_displaced = selects_one(service) && !serve && (yields_to_sorry || !is_choice(service, index));
+    status.is_displaced =
+        selects_one(service) && !serve && (yields_to_sorry || status.deposed_by || !is_choice(service, index));
     if (serve != server.serves) {
         serve ? ++service.sums.serving : --service.sums.serving;
         server.serves = serve;
@@ -382,8 +400,9 @@ void ServerSelector::update(Time now, Service& service, std::size_t index, bool 
         weight = *status.asked_percent == 0 ? 0 : std::max<std::int64_t>(1, weight * *status.asked_percent / 100);
     const auto limited = static_cast<std::int32_t>(std::min<std::int64_t>(weight, Weight::kMax));
     status.effective_weight = ramped(now, server, config.slow_start, limited);
-    status.may_have_connections = config.runs_on(model::Planes::tcp) && service.status.is_active &&
-                                  (status.effective_weight != 0 || stays(service, index));
+    update_spared(now, service, index);
+    server.may_have_sessions = service.status.is_active && (status.effective_weight != 0 || stays(service, index));
+    status.may_have_connections = config.runs_on(model::Planes::tcp) && server.may_have_sessions;
     status.has_sessions = has_sessions(service, index);
     mark_pools(service, index);
     show_server(now, service, index, out);
@@ -391,7 +410,7 @@ void ServerSelector::update(Time now, Service& service, std::size_t index, bool 
 
 // ---- the service ------------------------------------------------------------------------------------------
 
-void ServerSelector::update_all(Time now, Service& service, Changes& out) {
+void ServerSelector::count_all(Service& service) {
     const auto serving = service.sums.serving;
     service.sums = {};
     service.sums.serving = serving;
@@ -399,6 +418,10 @@ void ServerSelector::update_all(Time now, Service& service, Changes& out) {
         update_eligibility(service, i);
         count(service, i, true);
     }
+}
+
+void ServerSelector::update_all(Time now, Service& service, Changes& out) {
+    count_all(service);
     update_service(now, service, std::nullopt, out);
 }
 
@@ -418,6 +441,11 @@ void ServerSelector::set_ejection(Time now, Service& service, std::size_t index,
 }
 
 void ServerSelector::update_service(Time now, Service& service, std::optional<std::size_t> only, Changes& out) {
+    if (const auto standing = standing_of(service); standing != service.standing) {
+        service.standing = standing;
+        count_all(service);
+        only.reset();
+    }
     const auto before = service.mode;
     const auto former_choice = std::exchange(service.status.choice, next_choice(service));
     auto affected = update_pools(service, only);
@@ -468,15 +496,18 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
         status.reason += fmt::format(", no quorum: weight {}, needs {}", weight_of(sums), quorum_of(*status.config));
     if (const auto pools = service.pools.without_quorum; service.mode.quorum && pools != 0)
         status.reason += fmt::format(", no quorum in {} of {} pools", pools, status.pools.size());
-    if (sums.other_role != 0 && sums.ready == 0)
+    const auto is_refused = [](const ServerStatus& each) { return each.deposed_by && each.is_healthy; };
+    if (sums.ready == 0 && selects_one(service) && std::ranges::any_of(status.servers, is_refused))
+        status.reason += ", and the only primary is deposed";
+    else if (sums.other_role != 0 && sums.ready == 0)
         status.reason += ", but none has the role";
     else if (selects_one(service) && sums.ready != 0)
         status.reason += ", " + choice_text(service);
     if (service.mode.panic) status.reason += ", all are used";
     if (!status.is_active) status.reason += fmt::format(", not in the kernel: not master of {}", status.config->router);
     if (status.is_leaving) status.reason = "removed from the configuration";
-    const bool is_complete =
-        sums.ready + sums.other_role == sums.total && sums.ready != 0 && avoided == 0 && sums.partly_down == 0;
+    const bool is_complete = sums.ready + sums.other_role == sums.total && sums.ready != 0 && avoided == 0 &&
+                             sums.partly_down == 0 && sums.donors == 0;
     const bool is_up = !needs_servers(service) || (is_complete && (sums.serving != 0 || !selects_one(service)));
     const bool can_serve = sums.serving != 0 || (service.follows_as_backup && service.mode.quorum);
     const auto to = service.mode.sorry ? ServiceState::sorry

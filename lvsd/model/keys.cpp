@@ -197,7 +197,9 @@ constexpr std::array kService{
                 {.key = "on_failure",
                  .doc =
                      "How lvsd takes out a server whose checks fail. With `weight0` it keeps its connections and gets "
-                     "no new ones. With `remove` lvsd removes it from the kernel's table, and closes its connections.",
+                     "no new ones. With `remove` lvsd removes it from the kernel's table, and closes its connections: "
+                     "at once if it is gone or has lost its role, and otherwise when another server can take its "
+                     "clients.",
                  .example = R"("remove")"}))),
     KeyRow(used_on(Planes::layer4), Audience::everybody, Impact::visible,
            member<&VirtualService::retry>({.key = "retry",

@@ -251,12 +251,27 @@ private:
         for (const auto& server : service.servers) {
             is_starting |= server.state == ServerState::starting;
             check_server(service, server);
+            check_role(service, server);
         }
         check_primaries(service);
         check_answers(service);
         if (is_starting) return;
         if (service.state >= ServiceState::sorry) return add_unserved(service, "", service.reason);
         if (service.is_active) check_weights(service);
+    }
+
+    void check_role(const Service& service, const Server& server) {
+        if (server.is_deposed && server.is_primary && count(AlertKind::deposed))
+            add(AlertKind::deposed, {},
+                fmt::format("server {} of {} is deposed, but says that it is the primary", server.title(),
+                            service.name),
+                "it may lack the writes of its successor, so it gets no clients until it has been a replica",
+                fmt::format("make it a replica; or, if its data is the right one: lvsctl reinstate '{}/{}'",
+                            service.name, to_string(server.address)));
+        if (!server.obstacle.empty() && server.state != ServerState::maintenance && count(AlertKind::check_refused))
+            add(AlertKind::check_refused, {},
+                fmt::format("server {} of {} lives, but cannot be checked", server.title(), service.name),
+                server.obstacle, command_to_try(server));
     }
 
     // The routes of a service can lead to different clusters.

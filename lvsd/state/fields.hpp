@@ -392,6 +392,7 @@ void fields(V& visit, S& s) {
     visit("overrides", s.overrides);
     visit("checks", s.checks, kObjects);
     visit("added", s.is_added);
+    visit("deposed", s.is_deposed);
     visit("name", s.name);
     visit("responses", s.responses, kSilent);
     visit("pools", s.pools, kSilent);

@@ -470,6 +470,8 @@ struct Server {
     std::string name{};                 // from the configuration, or else its host name; empty: it has neither
     Responses responses{};              // the sum over `pools`
     std::vector<ServerInPool> pools{};  // only those that have sent it a request, or in which it is down
+    bool is_deposed = false;            // another primary has replaced it, so it gets no connections
+    std::string obstacle{};             // why a check gets no answer from it, although it lives; not in the JSON
     // "web-1 10.0.0.11:80"
     [[nodiscard]] std::string title() const { return (name.empty() ? "" : name + ' ') + to_string(address); }
     friend bool operator==(const Server&, const Server&) = default;

@@ -83,8 +83,8 @@ peers::Rank Choices::update_rank(Time now, Service& service, const engine::Servi
     using enum peers::Rank;
     const auto* server = chosen_server(status);
     const auto choice = server != nullptr ? link_id(server->address) : 0;
-    const bool works =
-        server != nullptr && server->state == engine::ServerState::up && status.state < engine::ServiceState::sorry;
+    const bool works = server != nullptr && (server->state == engine::ServerState::up || server->is_last_resort) &&
+                       status.state < engine::ServiceState::sorry;
     // A new master does not trust its failed checks yet. But its overrides apply at once.
     if (holds && (works || (server != nullptr && takes_out(server->overrides)))) {
         const bool is_confirmed = other != nullptr && other->rank >= former_master && other->server == choice;
@@ -119,6 +119,7 @@ bool Choices::should_follow(Time now, Service& service, peers::Rank rank, const 
 void Choices::update(Time now, engine::Engine& engine, const RemoteChoices& remote, bool serves, engine::Changes& out) {
     deadline_.reset();
     own_.clear();
+    authorities_.clear();
     bool has_all = true;
     for (auto& [id, service] : services_) {
         const auto& status = *engine.service(service.name);
@@ -138,6 +139,8 @@ void Choices::update(Time now, engine::Engine& engine, const RemoteChoices& remo
         engine.follow(now, service.name, followed, !holds, out);
         if (engine.generation() != generation) deadline_ = now;  // the rank may be another one now
         if (status.choice) own_.push_back({id, link_id(status.choice->server), rank});
+        const bool follows_master = followed && other != nullptr && other->rank == peers::Rank::master;
+        if (holds || followed) authorities_.push_back({service.name, follows_master});
         has_all &= other != nullptr;
     }
     if (!begun_) begun_ = now;
@@ -148,9 +151,13 @@ void Choices::update(Time now, engine::Engine& engine, const RemoteChoices& remo
 
 std::vector<engine::KnownChoice> Choices::known(const engine::Engine& engine) const {
     std::vector<engine::KnownChoice> out;
-    for (const auto& [id, service] : services_)
-        if (const auto& status = *engine.service(service.name); status.choice)
-            out.push_back({service.name, status.key, *status.choice});
+    for (const auto& [id, service] : services_) {
+        const auto& status = *engine.service(service.name);
+        if (!status.choice) continue;
+        const auto* server = chosen_server(status);
+        const bool is_healthy = server != nullptr && server->is_healthy;
+        out.push_back({service.name, status.key, *status.choice, is_healthy, status.primary});
+    }
     return out;
 }
 

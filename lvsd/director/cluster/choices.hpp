@@ -39,6 +39,11 @@ struct RemoteChoices {
     std::vector<peers::RemoteChoice> choices{};  // as peers::Channel::choices()
 };
 
+struct Authority {  // clients get the choice of this service, here or on the director that this one follows
+    std::string service;
+    bool follows_master = false;  // that director has the rank `master`
+};
+
 class Choices {
 public:
     void configure(const model::Config& config);  // whenever the engine gets one
@@ -49,6 +54,7 @@ public:
     // False while a director that starts must still listen for the master's choices.
     [[nodiscard]] bool has_listened() const { return has_listened_; }
     [[nodiscard]] const std::vector<peers::Choice>& own() const { return own_; }
+    [[nodiscard]] const std::vector<Authority>& authorities() const { return authorities_; }
     [[nodiscard]] std::vector<engine::KnownChoice> known(const engine::Engine& engine) const;
     [[nodiscard]] const std::set<ipvs::ServiceKey>& keys() const { return keys_; }  // the keys of these services
 
@@ -73,6 +79,7 @@ private:
     std::map<std::uint64_t, Service> services_;  // by their id on the cluster link
     std::set<ipvs::ServiceKey> keys_;
     std::vector<peers::Choice> own_;
+    std::vector<Authority> authorities_;
     std::optional<Time> begun_, deadline_;
     bool has_listened_ = false;
 };

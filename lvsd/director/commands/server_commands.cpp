@@ -40,6 +40,14 @@ bool file_has_server(const RunningConfig& config, const engine::ServerId& server
 void ServerCommands::run(Time now, const Call& call, const dbus::OverrideServer& command) {
     auto servers = servers_named(engine_, command.target);
     if (servers.empty()) return out_.refuse(call.id, ErrorName::no_such_server, "there is no server " + command.target);
+    if (command.action == dbus::ServerAction::reinstate) {
+        if (command.is_local)
+            return out_.refuse(call.id, ErrorName::invalid_argument,
+                               "a server is reinstated on all members or on none");
+        for (const auto& server : servers)
+            config_.primaries().reinstate(now, server);
+        return reply_when_arrived(now, call.id, servers);
+    }
     const auto wanted = override_request(now, command);
     if (!wanted) return out_.add(Reply{call.id, wanted.error()});
     if (!wanted->admin && !wanted->weight)

@@ -85,6 +85,7 @@ void RunningConfig::resolve(Time now, model::Config config, bool is_reload) {
         orders_.before_configure(reloads() == 0 ? handoff_->services : engine_.known_services());
     engine_.configure(now, std::move(config), out_.changes());
     orders_.after_configure();
+    primaries_.after_configure(now, is_reload);
     choices_.configure(engine_.config());
     // The table waits a step, and by then servers with a new address have their paths.
     if (!next.full_nat.shown.empty()) out_.add(ReadHost{&engine_.config(), engine_.binds_late()});
@@ -148,8 +149,11 @@ void RunningConfig::update_orders(Time now) {
 // A server whose name has no address yet is missing from the configuration, and could be the first one.
 void RunningConfig::update_choices(Time now, const Observed& observed) {
     auto& desired = out_.desired();
+    primaries_.lift(now);
     engine_.defer_choices(now, desired.phase == Phase::preparing && names_.is_waiting_for_address(), out_.changes());
     choices_.update(now, engine_, observed.choices, desired.is_serving(), out_.changes());
+    primaries_.depose(now, choices_.authorities());
+    out_.emit(now, primaries_.take_events());
     desired.choices.set(choices_.own());
 }
 

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "lvsd/director/cluster/cluster_agent.hpp"
+#include "lvsd/director/cluster/primaries.hpp"
 #include "lvsd/director/cluster/server_orders.hpp"
 #include "lvsd/director/config/former_addresses.hpp"
 #include "lvsd/director/config/host_monitor.hpp"
@@ -61,6 +62,7 @@ public:
     [[nodiscard]] const HostNames& names() const { return names_; }
     [[nodiscard]] const std::vector<cluster::Item<AddedServer>>& added() const { return added_; }
     [[nodiscard]] ServerOrders& orders() { return orders_; }
+    [[nodiscard]] Primaries& primaries() { return primaries_; }
     [[nodiscard]] const Choices& choices() const { return choices_; }
 
     // Two generations: the number of commits, and of the copies that the engine has got. Each can rise alone.
@@ -95,6 +97,7 @@ private:
     Versioned<std::vector<AddedServer>> added_values_;  // an item can be written again with the same value
     ServerOrders orders_{cluster_.replica(), engine_, out_.changes()};
     Choices choices_;
+    Primaries primaries_{cluster_.replica(), engine_, out_.changes()};
     LastSeen added_read_, resolved_, derived_, recorded_, recorded_resolution_;
 };
 

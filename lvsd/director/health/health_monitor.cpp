@@ -14,6 +14,7 @@ void HealthMonitor::on_result(Time now, const CheckResult& result) {
     if (const auto* check = engine_.check(result.id); check != nullptr && check->via_mark && !result.verdict.up)
         out_.add(ReadServices{{ipvs::FwmarkKey{check->target.address.family(), check->via_mark->mark}}});
     engine_.on_verdict(now, result.id, result.verdict, out_.changes());
+    if (auto urgent = engine_.take_urgent_checks(); !urgent.empty()) out_.add(RunChecks{std::move(urgent)});
 }
 
 void HealthMonitor::on_run(Time now, const CheckRun& run) {

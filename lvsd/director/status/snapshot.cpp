@@ -328,7 +328,11 @@ public:
         for (const auto* entry : entries)
             add(counters, entry->second.counters);
         out.traffic = traffic(counters);
-        if (readings_.extent == Extent::summary && entries.empty()) return out;
+        const auto may_alert = [](const engine::ServerStatus& each) {
+            return each.role == engine::Role::primary || !each.obstacle.empty();
+        };
+        if (readings_.extent == Extent::summary && entries.empty() && std::ranges::none_of(status.servers, may_alert))
+            return out;
         out.servers.reserve(status.servers.size());
         for (const auto& server : status.servers)
             add_server(out, server, entries);
@@ -366,11 +370,15 @@ private:
         out.overrides = overrides(status.overrides, wall_, has_members_);
         out.is_added = readings_.added != nullptr && !readings_.added->empty() && !status.is_sorry &&
                        readings_.added->contains({service.name, status.address});
+        out.is_deposed = status.deposed_by && !status.is_leaving;
+        if (!status.is_leaving) out.obstacle = status.obstacle;
         out.is_primary = status.role == engine::Role::primary && !status.is_leaving;
         for (const auto id : status.checks) {
             const auto* info = readings_.check_info ? readings_.check_info(id) : nullptr;
             auto& shown = out.checks.emplace_back(check(*engine_.check(id), info, wall_));
-            if (shown.state == state::CheckState::down && info->last.advice != checkers::Advice::standby)
+            const bool is_down =
+                shown.state == state::CheckState::down && info->last.advice != checkers::Advice::standby;
+            if (is_down || id == status.hindered_check)
                 shown.command = check_command(*engine_.check(id), {service.name, status.address}, out.checks.size(),
                                               readings_.daemon.config.path);
         }

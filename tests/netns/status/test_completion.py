@@ -23,7 +23,7 @@ servers = ["[::1]:9"]
 """
 SERVERS = {"shop/127.0.0.1:9", "shop/127.0.0.1:10", "shop6/[::1]:9"}
 COMMANDS = {"status", "top", "services", "servers", "routers", "checks", "trace", "doctor", "watch", "plan", "apply", "drain",
-            "undrain", "enable", "disable", "maintenance", "failover", "hold", "release", "weight", "config", "import", "version",
+            "undrain", "reinstate", "enable", "disable", "maintenance", "failover", "hold", "release", "weight", "config", "import", "version",
             "leave", "return", "switchover", "certificates", "cluster", "confirm", "history", "rollback", "server",
             "reload", "takeover", "backup", "restore"}
 GLOBAL = {"--socket", "--system", "--no-pager"}

@@ -37,7 +37,7 @@ CHANGES = {"certificates renew": "",
            "maintenance": SERVER, "weight": f"{SERVER} 5", "server add": ADDED, "server remove": ADDED, "failover": "", "hold": "",
            "release": "", "leave": "--force", "return": "", "switchover": "", "cluster init": "", "cluster join": "none",
            "cluster remove": "none", "cluster rekey": "", "config new": "new.toml", "reload": "", "takeover": "--force",
-           "backup": "a.tgz", "restore": "a.tgz"}
+           "backup": "a.tgz", "restore": "a.tgz", "reinstate": SERVER}
 WITHOUT_LVSD = {"version", "doctor", "config check", "config new", "import", "backup", "restore"}
 
 

@@ -190,6 +190,10 @@ void Daemon::recheck(Duration delay) {
 void Daemon::run_checks(const std::vector<model::CheckId>& ids) {
     for (const auto& check : desired().checks.value) {
         if (!ids.empty() && std::ranges::count(ids, check.id) == 0) continue;
+        if (world_.run_check) {
+            world_.run_check(host_, check);
+            continue;
+        }
         const bool up = world_.passes(check.target) && !world_.without_servers.contains(host_.number);
         if (std::exchange(results_[check.id], up) != up) handle(CheckResult{check.id, {up, up ? "fine" : "refused"}});
         handle(CheckRun{check.id, {world_.now, up}, {}});
@@ -197,6 +201,7 @@ void Daemon::run_checks(const std::vector<model::CheckId>& ids) {
 }
 
 void Daemon::carry_out(const RunChecks& run) {
+    if (world_.run_check) return after(world_.delay(20ms), [this, ids = run.ids] { run_checks(ids); });
     after(world_.delay(300ms), [this, ids = run.ids] {
         if (world_.delay(1s) > 500ms)  // one failed run does not change the health
             for (const auto id : ids)

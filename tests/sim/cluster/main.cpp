@@ -3,6 +3,7 @@
 // cluster_sim: random histories of a cluster (world.hpp). program.hpp has the options. A failure prints its seed, and
 // the transcript of the shortest history that still fails.
 #include <algorithm>
+#include "tests/sim/cluster/databases.hpp"
 #include "tests/sim/cluster/world.hpp"
 #include "tests/sim/program.hpp"
 
@@ -29,6 +30,8 @@ public:
 
 private:
     std::string attempt(const std::vector<Action>& actions, bool with_transcript) {
+        if (auto failed = has_key(seed_) ? attempt_database(actions, with_transcript) : ""; !failed.empty())
+            return failed;
         World world(seed_, with_transcript);
         std::string failure;
         try {
@@ -44,6 +47,17 @@ private:
         World world(seed_, with_transcript_);
         try {
             world.run_cuts();
+        } catch (const Failure& found) {
+            transcript_ = std::move(world.transcript);
+            return found.what;
+        }
+        return {};
+    }
+
+    std::string attempt_database(const std::vector<Action>& actions, bool with_transcript) {
+        World world(seed_, with_transcript);
+        try {
+            Database(world, seed_).run(actions);
         } catch (const Failure& found) {
             transcript_ = std::move(world.transcript);
             return found.what;

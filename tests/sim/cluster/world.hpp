@@ -11,6 +11,7 @@
 //
 // actions.cpp and edits.cpp make the history. invariants.cpp and choices.cpp say what must hold, and twin.cpp that a restart
 // is invisible. members.cpp has the actions and the rules of a cluster with a key, and snapshots.cpp those of replaced disks.
+// Such a cluster also gets a second history, before a database (databases.hpp).
 #pragma once
 
 #include <fmt/format.h>
@@ -493,8 +494,10 @@ public:
     bool is_replicated = false, uses_rollouts = false;  // with rollouts, no operator reloads one director alone
     std::map<std::string, cluster::Blob> other_files;   // by path
     std::vector<std::string> transcript;
+    std::function<void(Host&, const engine::CheckWanted&)> run_check;  // in place of passes(); may be empty
 
 private:
+    friend class Database;
     void play(const std::vector<Action>& actions);
     void act(const Action& action);
     void change_table_behind(Host& host, Random& random);

@@ -10,6 +10,7 @@
 #include "checkers/io/client.hpp"
 #include "lvsd/base/codec.hpp"
 #include "lvsd/cluster/store.hpp"
+#include "lvsd/director/cluster/primaries.hpp"
 #include "lvsd/director/status/cluster_status.hpp"
 #include "lvsd/peers/message.hpp"
 #include "lvsd/proxy/shared_memory.hpp"
@@ -96,6 +97,7 @@ TEST(Stable, ItemsOfTheReplicatedSets) {
     const proxy::CertificateInfo info{{"example.org"}, "issuer", 1, 2};
     expect_stable_item(ServerOrder{1, server, "drain", "reason", 2, 3s, 4s, "lb-a", {5}, {"old", "", kEnd, ""}});
     expect_stable_item(AddedServer{server, 1, "route"});
+    expect_stable_item(DeposedServer{server, kEnd});
     expect_stable_item(cluster::Member{1, "lb-a", kSix});
     expect_stable_item(cluster::RemovedMember{1});
     expect_stable_item(cluster::NextKey{"key", "replaces", true});

@@ -179,7 +179,8 @@ def test_a_pair_has_one_writer_and_does_not_fail_back(make_site, method):
 def test_every_removal_resets_idle_clients(make_site, method):
     site = make_site(method)
     s1, client = site.servers[0], site.cluster["c1"]
-    director = site.director("d1", site.service("db", 3306, f'on_failure = "remove"\ncheck = {CHECK("/synced")}', tiers=(0,)) +
+    s1.passes.add("/primary")  # the last server loses its sessions only with its role
+    director = site.director("d1", site.service("db", 3306, f'on_failure = "remove"\ncheck = {CHECK("/primary")}', tiers=(0,)) +
                              site.service("other", 5000, "", tiers=(0,)))
     director.wait_routers("master", 60)
 
@@ -203,7 +204,6 @@ def test_every_removal_resets_idle_clients(make_site, method):
     if method == "proxy" or (method == "fullnat" and not is_ours()):
         return
     s1.passes.add("/synced")
-    wait_states(director, "db", "up")  # the new service shares this check, and would choose s2 for good
     director.accept(director.config.read_text() + site.service("sloppy", 5432, f'select = "one"\ncheck = {CHECK("/synced")}'))
     director.node.sysctl({"net.ipv4.vs.sloppy_tcp": 1})
     idle = site.wait_for_clients(5432, "s1")

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/cluster/primaries.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/director/status/event_of.hpp"
+
+namespace lvs::director {
+namespace {
+
+// The address counts before the host name, because two servers may swap their names with their roles.
+std::optional<Endpoint> configured_as(const model::VirtualService& service, const engine::Choice& server) {
+    if (std::ranges::count(service.servers, server.server, &model::RealServer::address) != 0) return server.server;
+    for (const auto& each : service.servers)
+        if (!server.host.empty() && each.own_host() == server.host && each.address.port == server.server.port)
+            return each.address;
+    return std::nullopt;
+}
+
+const engine::ServerStatus* status_at(const engine::ServiceStatus& service, const std::optional<Endpoint>& address) {
+    for (const auto& each : service.servers)
+        if (address && each.address == *address && !each.is_sorry && !each.is_leaving) return &each;
+    return nullptr;
+}
+
+bool may_return(const engine::ServiceStatus& service, const engine::ServerStatus& server, Time deposed) {
+    if (server.seen_as_replica && *server.seen_as_replica > deposed) return true;
+    return server.named_by_manager && *server.named_by_manager > deposed &&
+           std::ranges::count(service.servers, engine::Claim::named, &engine::ServerStatus::claim) == 1;
+}
+
+}  // namespace
+
+void Primaries::read_items(Time now) {
+    auto& items = replica_.overrides();
+    if (read_ == items.generation<DeposedServer>()) return;
+    const bool is_news = read_.has_value();
+    const auto before = std::exchange(marks_, {});
+    std::multimap<Time, cluster::ItemId> absent;
+    for (const auto& item : items.all<DeposedServer>()) {
+        const auto& target = item.value.target;
+        const auto* service = service_of(engine_.config(), target);
+        const bool applies = service != nullptr && service->select == model::Select::one;
+        const auto server = applies ? configured_as(*service, {target.server, target.host}) : std::nullopt;
+        if (!server) {
+            absent.emplace(item.added, item.id);
+            continue;
+        }
+        auto& mark = marks_[{service->name, *server}];
+        mark.items.push_back(item.id);
+        mark.since = std::max(mark.since, item.added);
+        mark.successor = item.value.successor;
+    }
+    for (; absent.size() > kMaxAbsentDeposed; absent.erase(absent.begin()))
+        items.erase(absent.begin()->second);
+    read_ = items.generation<DeposedServer>();
+
+    std::map<std::string, std::map<Endpoint, Endpoint>> by_service;
+    for (const auto& [server, mark] : marks_) {
+        by_service[server.first].emplace(server.second, mark.successor);
+        if (is_news && !before.contains(server))
+            events_.push_back(override_event(server, "depose", to_string(mark.successor) + " is the primary now"));
+    }
+    for (const auto& [server, mark] : before)
+        if (is_news && !marks_.contains(server)) events_.push_back(override_event(server, "reinstate", ""));
+    for (const auto& service : engine_.config().services)
+        if (service.select == model::Select::one)
+            engine_.set_deposed(now, service.name, by_service[service.name], changes_);
+}
+
+void Primaries::after_configure(Time now, bool is_reload) {
+    auto& items = replica_.overrides();
+    for (auto& item : items.all<DeposedServer>()) {
+        auto& target = item.value.target;
+        const auto* service = service_of(engine_.config(), target);
+        if (!is_reload || service == nullptr) continue;
+        const auto next = ref_of(engine_, {service->name, target.server}, target.host);
+        if (next.service == target.service && next.address == target.address) continue;
+        target = next;
+        items.erase(item.id);
+        items.add(item.added, item.value);
+    }
+    read_.reset();
+    read_items(now);
+}
+
+void Primaries::lift(Time now) {
+    read_items(now);
+    for (const auto& [server, mark] : marks_) {
+        const auto& service = *engine_.service(server.first);
+        if (!may_return(service, *status_at(service, server.second), mark.since)) continue;
+        for (const auto id : mark.items)
+            replica_.overrides().erase(id);
+    }
+    read_items(now);
+}
+
+void Primaries::reinstate(Time now, const engine::ServerId& server) {
+    read_items(now);
+    const auto found = marks_.find(server);
+    if (found == marks_.end()) return;
+    for (const auto id : found->second.items)
+        replica_.overrides().erase(id);
+    read_items(now);
+}
+
+void Primaries::depose(Time now, const std::vector<Authority>& authorities) {
+    for (const auto& [name, follows_master] : authorities) {
+        const auto& service = *engine_.service(name);
+        if (!service.choice) continue;
+        if (follows_master && replica_.key().empty()) reinstate(now, {name, service.choice->server});
+        const auto* chosen = status_at(service, service.choice->server);
+        if (chosen == nullptr || chosen->deposed_by || chosen->role != engine::Role::primary) continue;
+        if (chosen->claim == engine::Claim::denied || service.primary == service.choice) continue;
+        const auto former = service.primary;
+        engine_.confirm_primary(name);
+        if (!former) continue;
+        const auto* replaced = status_at(service, configured_as(*service.config, *former));
+        if (replaced == chosen || (replaced != nullptr && (replaced->seen_as_replica || replaced->deposed_by)))
+            continue;
+        const auto address = replaced != nullptr ? replaced->address : former->server;
+        // A name that has moved to the new primary must not take the mark there.
+        auto target = ref_of(engine_, {name, address}, former->host);
+        if (target.host == service.choice->host) target.host.clear();
+        replica_.overrides().add(now, DeposedServer{target, chosen->address});
+    }
+    read_items(now);
+}
+
+std::vector<events::Event> Primaries::take_events() {
+    return std::exchange(events_, {});
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,94 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A real Redis behind the TCP proxy: a former primary gets no clients, and a check that is refused ends no session."""
+
+import json
+import socket
+
+import pytest
+
+from labkit import topology
+from labkit.director import Director
+from labkit.waiting import wait_for
+
+LAB = {"size": "full"}
+
+CONFIG = """
+[virtual_service.db]
+address = "10.77.0.2:6379"
+forward = "proxy"
+select = "one"
+servers = ["10.77.0.11", "10.77.0.12"]
+check = { kind = "redis", role = "primary", interval = "200ms", timeout = "10s", fall = 2 }
+"""
+
+
+@pytest.fixture
+def cluster(make_cluster):
+    return make_cluster(topology.dr(directors=1, servers=2, clients=0))
+
+
+def redis(node, *more):
+    process = node.start("redis", ["redis-server", "--protected-mode", "no", "--save", "", "--dir", node.directory, *more])
+    wait_for(lambda: "PONG" in node.run(["redis-cli", "ping"], check=False).stdout, 30, "Redis answers")
+    return process
+
+
+def wait_states(director, states: str) -> None:
+    wait_for(lambda: " ".join(director.servers("db").values()) == states, 30, f"the servers are {states}", interval=0.1)
+
+
+def wait_alert(director, kind: str) -> dict:
+    return wait_for(lambda: [each for each in director.status()["daemon"]["alerts"] if each["kind"] == kind], 30, kind, interval=0.1)[0]
+
+
+def lvsctl(director, *words) -> str:
+    return director.node.run(["lvsctl", "--socket", director.socket, *words]).stdout
+
+
+def writes(director) -> bool:
+    return "OK" in director.node.run(["redis-cli", "-h", "10.77.0.2", "set", "a", "b"], check=False).stdout
+
+
+def test_a_former_primary_waits_for_the_operator(cluster):
+    s1, s2 = cluster["s1"], cluster["s2"]
+    first, second = redis(s1), redis(s2, "--replicaof", s1.address(), "6379")
+    director = Director(cluster["d1"], CONFIG).start()
+    wait_states(director, "up standby")
+    first.stop()
+    s2.run(["redis-cli", "replicaof", "no", "one"])
+    wait_states(director, "down up")
+    redis(s1)
+    wait_for(lambda: "2 servers of db say that they are the primary" in director.log(), 30, "the log has the alert")
+    second.stop()
+    wait_for(lambda: "resolved: 2 servers of db" in director.log(), 30, "the log has its end")
+    director.stop()
+    director.start()
+    wait_states(director, "standby down")
+    assert wait_alert(director, "deposed")["command"].endswith("lvsctl reinstate 'db/10.77.0.11:6379'")
+    assert "the only primary is deposed" in wait_alert(director, "service-down")["detail"]
+    lvsctl(director, "enable", "db/10.77.0.11:6379")
+    assert not writes(director)
+
+    assert [json.loads(lvsctl(director, "reinstate", "db/10.77.0.11:6379", "--json"))["changed"] for _ in range(2)] == [True, False]
+    wait_for(lambda: writes(director), 30, "s1 takes writes")
+    assert [each["deposed"] for each in director.status()["services"][0]["servers"]] == [False, True]
+    redis(s2, "--replicaof", s1.address(), "6379")
+    wait_for(lambda: not director.status()["services"][0]["servers"][1]["deposed"], 30, "a replica is not deposed")
+
+
+def test_a_full_primary_keeps_its_sessions_and_its_role(cluster):
+    redis(cluster["s1"])
+    director = Director(cluster["d1"], CONFIG).start()
+    wait_for(lambda: writes(director), 30, "s1 takes writes")
+    with director.node.in_namespace(lambda: socket.create_connection(("10.77.0.2", 6379), 30)) as session:
+        session.sendall(b"CONFIG SET maxclients 1\r\n")
+        assert session.recv(99) == b"+OK\r\n"
+        wait_for(lambda: "lives, but cannot be checked" in director.log(), 30, "the log has the alert")
+        session.sendall(b"PING\r\n")
+        assert session.recv(99) == b"+PONG\r\n"
+        session.sendall(b"CONFIG SET maxclients 99 requirepass other\r\n")
+        assert session.recv(99) == b"+OK\r\n"
+    director.stop()
+    director.start()
+    wait_alert(director, "check-refused")
+    wait_states(director, "up down")
