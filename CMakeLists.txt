@@ -178,7 +178,7 @@ foreach(dir lvsd vrrp checkers ipvs tests)
 endforeach()
 # Not lvsctl: ncurses wants other macros for the C library.
 lvs_use_pch(lvsd lvsd-checker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link vrrp_node ipvs_keeper dbus_demo
-    check-bench engine_bench lvsd-acme lvsd-witness witness_client)
+    check-bench engine_bench lvsd-acme lvsd-witness witness_client lvsd-dbchecker)
 if(LVSD_SANITIZE)
     # No test runs these under the sanitizers. They are built when they are named.
     set_target_properties(lvsd lvsctl lvs_ctl_new lvsd-proxy lvsd-link lvsd-acme lvsd-witness lvsd-import lab-load

@@ -14,6 +14,7 @@
 //   Verdict        ok, failed or unchecked, with a reason for people. "unchecked" means that this host could not run
 //                  the check (no file descriptor left). It does not change the health.
 //   HealthCounter  counts verdicts: `rise` successes in a row make a server up, `fall` failures make it down.
+//   Assessment     adds the Finding: the role, and why the check fails. "Full" or "login refused" changes no health.
 //   Schedule       when a check runs: at a fixed interval, with a phase derived from a hash of the check. So the times
 //                  survive a reload or a restart of the worker, and many checks spread over the interval.
 //
@@ -22,7 +23,7 @@
 // reason.
 //
 // Probes run in a process of their own (worker_main.cpp), driven by driver.hpp. wire.hpp is the protocol between this
-// worker and the daemon, and client.hpp is the daemon's side. Everything here runs on one thread, without locks.
+// worker and the daemon, and client.hpp is the daemon's side. Everything but sql/io runs on one thread.
 //
 // Standards: RFC 9293 (TCP), 9112, 9113 (HTTP), 8446 (TLS), 5321, 3207 (SMTP), 1035 (DNS), 792, 4443 (ICMP).
 #pragma once
@@ -36,6 +37,7 @@
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/schema.hpp"
+#include "lvsd/model/finding.hpp"
 #include "lvsd/model/model.hpp"
 #include "lvsd/runner/command.hpp"
 
@@ -44,7 +46,11 @@ namespace lvs::checkers {
 // ---- the definition of a check ----------------------------------------------------------------------------
 
 using model::CheckId;
+using model::Finding;
 using model::Health;
+using model::ReportedRole;
+using model::RoleSource;
+using model::ServerCondition;
 
 // A server can ask for no new connections (drain) or for maintenance (maint). Both come with a weight of 0 percent and
 // are no failures. A check of a role has two more: the server passes and says that it is the only one to take writes
@@ -62,6 +68,7 @@ struct CheckSpec : model::Check {
     // For a check through the service: the firewall mark directs the probe to this real server, regardless of `target`.
     // The default source address is that of the route to this server.
     std::optional<IpAddress> via_server{};
+    Finding initial_finding{};
     friend bool operator==(const CheckSpec&, const CheckSpec&) = default;
 };
 
@@ -91,9 +98,12 @@ struct Verdict {
     std::optional<std::uint16_t> weight_percent = std::nullopt;   // percent of the configured weight; 0 = drain
     std::optional<std::int32_t> certificate_days = std::nullopt;  // until the server's certificate expires
     Advice advice = Advice::none;
+    // A run that fails with an obstacle got no answer. A run that passes with one got its answer in another way.
+    Finding finding{};
+    std::optional<Endpoint> named_primary = std::nullopt;  // the answer of a Voter
 
     [[nodiscard]] static Verdict good(std::string why);
-    [[nodiscard]] static Verdict bad(std::string why);
+    [[nodiscard]] static Verdict bad(std::string why, ServerCondition condition = ServerCondition::unfit);
     [[nodiscard]] static Verdict skipped(std::string why);
 };
 
@@ -139,6 +149,15 @@ public:
 // the probe gets the outcome.
 enum class Transport : std::uint8_t { tcp, udp, icmp, command, file };
 
+class Plan;
+using PlanPtr = std::shared_ptr<const Plan>;
+
+// Another host that each run asks about its target, at the same time: a Sentinel.
+struct Voter {
+    Endpoint address;
+    PlanPtr plan;
+};
+
 class Plan {
 public:
     Plan() = default;
@@ -153,10 +172,17 @@ public:
     [[nodiscard]] virtual std::string file() const { return ""; }
     // The plan outlives the probe. `seed` is for probes that need a number that an attacker cannot guess.
     [[nodiscard]] virtual std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const = 0;
+
+    [[nodiscard]] virtual std::span<const Voter> voters() const { return {}; }
+    // Joins the target's own verdict with the votes that have come so far. Returns nothing only to wait for more.
+    [[nodiscard]] virtual std::optional<Verdict> count_votes(const Endpoint& target, const Verdict& own,
+                                                             std::span<const Verdict> votes) const;
 };
-using PlanPtr = std::shared_ptr<const Plan>;
 
 [[nodiscard]] Result<PlanPtr> make_plan(std::string_view kind, const Params& params);
+
+// Whether checks of this kind log in with a vendor's library. They have no Probe, and run in lvsd-dbchecker (sql/sql.hpp).
+[[nodiscard]] bool is_sql(std::string_view kind);
 
 // The errno by which the daemon refuses a socket because answers from the target, an address of this host, would be
 // dropped by the kernel.
@@ -191,6 +217,29 @@ private:
 // stays one until it is up, or until `fall` runs in a row have got no role. A primary ceases to be one with its first
 // failure.
 [[nodiscard]] Advice settled_advice(const Verdict& verdict, const HealthCounter& health, HealthCounter& standby);
+
+// The result of a check over all its runs: the health, and the weight, advice and finding that count.
+class Assessment {
+public:
+    Assessment(const CheckSpec& spec, Transport transport);
+    // True if one of the four has changed.
+    bool on_verdict(Verdict verdict);
+    [[nodiscard]] const HealthCounter& health() const { return health_; }
+    // The last verdict, with the weight, advice and finding that count.
+    [[nodiscard]] const Verdict& last() const { return last_; }
+
+private:
+    void count(Verdict& verdict);
+    void hold(Verdict& verdict);
+    [[nodiscard]] ServerCondition settled_condition(const Verdict& verdict) const;
+
+    HealthCounter health_;
+    HealthCounter standby_;  // while the check is down: whether the server still answers with another role
+    HealthCounter present_;  // down: the target is gone
+    Verdict last_{.outcome = Outcome::unchecked, .reason = "not checked yet"};
+    Finding answer_;           // from the last run that got a role
+    bool was_denied_ = false;  // that run failed
+};
 
 class Schedule {
 public:

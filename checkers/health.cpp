@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
+#include <tuple>
+#include <utility>
+
 #include "checkers/checkers.hpp"
 
 namespace lvs::checkers {
@@ -27,6 +30,77 @@ Advice settled_advice(const Verdict& verdict, const HealthCounter& health, Healt
     if (health.state() == Health::up && passed) standby.reset(Health::down);
     return verdict.advice == Advice::primary && (!passed || health.state() != Health::up) ? Advice::none
                                                                                           : verdict.advice;
+}
+
+Assessment::Assessment(const CheckSpec& spec, Transport transport)
+    : health_(transport == Transport::file ? 1 : spec.rise, transport == Transport::file ? 1 : spec.fall, spec.start),
+      standby_(1, spec.fall, spec.initial_advice == Advice::standby ? Health::up : Health::down),
+      present_(1, spec.fall, spec.start == Health::unknown ? Health::unknown : Health::up),
+      answer_(spec.initial_finding) {
+    last_.weight_percent = spec.initial_weight_percent;
+    last_.advice = spec.initial_advice;
+    last_.finding = spec.initial_finding;
+    if (last_.finding.condition == ServerCondition::gone) present_.reset(Health::down);
+}
+
+bool Assessment::on_verdict(Verdict verdict) {
+    const auto result = [this] {
+        return std::tuple(health_.state(), last_.weight_percent, last_.advice, last_.finding);
+    };
+    const auto before = result();
+    if (verdict.outcome == Outcome::unchecked) {
+        verdict.weight_percent = last_.weight_percent;
+        verdict.advice = last_.advice;
+        verdict.finding = last_.finding;
+    } else {
+        present_.on_result(verdict.finding.condition != ServerCondition::gone);
+        if (verdict.outcome == Outcome::failed && is_obstacle(verdict.finding.condition))
+            hold(verdict);
+        else
+            count(verdict);
+    }
+    last_ = std::move(verdict);
+    return result() != before;
+}
+
+void Assessment::count(Verdict& verdict) {
+    const bool passed = verdict.outcome == Outcome::ok;
+    health_.on_result(passed);
+    if (!passed) standby_.on_result(verdict.advice == Advice::standby);
+    // The weight that the server asked for stays until the server asks for another or is down.
+    if (!passed && health_.state() != Health::down) {
+        verdict.weight_percent = last_.weight_percent;
+        verdict.advice = last_.advice;
+    }
+    verdict.advice = settled_advice(verdict, health_, standby_);
+    verdict.finding.condition = settled_condition(verdict);
+    const bool has_failed = health_.state() == Health::down && verdict.advice != Advice::standby;
+    if (passed || has_failed || verdict.finding.role != ReportedRole::unknown) {
+        answer_ = verdict.finding;
+        was_denied_ = !passed;
+    }
+}
+
+// The last answer stands. So an obstacle does not save a server that has just denied its role.
+void Assessment::hold(Verdict& verdict) {
+    health_.on_result(health_.state() == Health::up && !was_denied_);
+    verdict.weight_percent = last_.weight_percent;
+    verdict.advice = last_.advice;
+    verdict.finding.role = answer_.role;
+    verdict.finding.source = answer_.source;
+}
+
+ServerCondition Assessment::settled_condition(const Verdict& verdict) const {
+    const auto found = verdict.finding.condition;
+    if (is_obstacle(found)) return found;
+    if (health_.state() == Health::up) return ServerCondition::fine;
+    // A standby gets `fall` runs, too. But a new primary that fails, for example its `query`, must not seem ready.
+    if (verdict.advice == Advice::standby && verdict.finding.role != ReportedRole::primary)
+        return ServerCondition::fine;
+    // Until `rise`, a success is news only if it names a role.
+    if (verdict.outcome == Outcome::ok && verdict.finding.role == ReportedRole::unknown) return last_.finding.condition;
+    if (found == ServerCondition::gone && present_.state() == Health::up) return ServerCondition::silent;
+    return found;
 }
 
 }  // namespace lvs::checkers

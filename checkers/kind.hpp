@@ -3,6 +3,7 @@
 // Declares every kind of check for the list in kinds.cpp, and has helpers that read the keys of a check.
 #pragma once
 
+#include <initializer_list>
 #include <string>
 #include <string_view>
 
@@ -20,8 +21,6 @@ extern const Kind kHttp;
 extern const Kind kUdp;
 extern const Kind kDns;
 extern const Kind kIcmp;
-extern const Kind kMysql;
-extern const Kind kPostgres;
 extern const Kind kAgent;
 extern const Kind kScript;
 extern const Kind kFile;
@@ -29,6 +28,8 @@ extern const Kind kFile;
 [[nodiscard]] const Kind& https_kind();
 [[nodiscard]] const Kind& grpc_kind();
 [[nodiscard]] const Kind& smtp_kind();
+[[nodiscard]] const Kind& mysql_kind();
+[[nodiscard]] const Kind& postgres_kind();
 [[nodiscard]] const Kind& redis_kind();
 [[nodiscard]] std::span<const Kind> dialog_kinds();  // dialog_kinds.cpp
 
@@ -46,6 +47,11 @@ template <Result<PlanPtr> (*MakePlan)(const Params&)>
     if (const auto plan = MakePlan(params); !plan) return std::unexpected(plan.error());
     return {};
 }
+
+// Fails if one of `keys` is set; `why` follows its name. For this purpose KindSpec::validate also gets the general keys
+// `source`, `interface`, `fwmark` and `via`, if the check uses them.
+[[nodiscard]] Result<void> refuse_keys(const Params& params, std::initializer_list<std::string_view> keys,
+                                       std::string_view why);
 
 // The value of a key, or `fallback` when the key is absent or of another type.
 template <class T>

@@ -12,8 +12,8 @@ namespace {
 // All kinds of checks, in the order of the manual.
 std::span<const Kind* const> all() {
     static const std::vector<const Kind*> all = [] {
-        std::vector<const Kind*> out{&kTcp,  &kHttp, &https_kind(), &tls_kind(), &grpc_kind(), &kUdp,
-                                     &kIcmp, &kDns,  &smtp_kind(),  &kMysql,     &kPostgres,   &redis_kind()};
+        std::vector<const Kind*> out{&kTcp,  &kHttp, &https_kind(), &tls_kind(),   &grpc_kind(),     &kUdp,
+                                     &kIcmp, &kDns,  &smtp_kind(),  &mysql_kind(), &postgres_kind(), &redis_kind()};
         for (const auto& kind : dialog_kinds())
             out.push_back(&kind);
         out.insert(out.end(), {&kAgent, &kScript, &kFile});
@@ -55,6 +55,16 @@ Result<PlanPtr> make_plan(std::string_view kind, const Params& params) {
     const auto* found = find_kind(kind);
     if (!found) return fail(std::errc::invalid_argument, "no check kind " + excerpt(kind));
     return found->make_plan(params);
+}
+
+Result<void> refuse_keys(const Params& params, std::initializer_list<std::string_view> keys, std::string_view why) {
+    for (const auto key : keys)
+        if (params.contains(key)) return fail(std::errc::invalid_argument, std::string(key).append(" ").append(why));
+    return {};
+}
+
+bool is_sql(std::string_view kind) {
+    return kind == mysql_kind().spec.kind || kind == postgres_kind().spec.kind;
 }
 
 bool needs_privileged_socket(const CheckSpec& spec, Transport transport) {

@@ -17,6 +17,11 @@ template <class One, class Other>
     return a.state == b.state && a.weight_percent == b.weight_percent && a.advice == b.advice;
 }
 
+template <class One, class Other>
+[[nodiscard]] bool is_news(const One& now, const Other& before) {
+    return !is_same_result(now, before) || now.finding != before.finding;
+}
+
 class KnownResults {
 public:
     // Adds an existing check. `goes`: the new configuration no longer has it.

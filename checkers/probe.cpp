@@ -20,8 +20,8 @@ std::string after_bytes(std::uint64_t count) {
 Verdict Verdict::good(std::string why) {
     return {.outcome = Outcome::ok, .reason = as_reason(why)};
 }
-Verdict Verdict::bad(std::string why) {
-    return {.outcome = Outcome::failed, .reason = as_reason(why)};
+Verdict Verdict::bad(std::string why, ServerCondition condition) {
+    return {.outcome = Outcome::failed, .reason = as_reason(why), .finding = {.condition = condition}};
 }
 Verdict Verdict::skipped(std::string why) {
     return {.outcome = Outcome::unchecked, .reason = as_reason(why)};
@@ -47,6 +47,11 @@ Verdict Probe::on_file(const runner::WatchedFile& /*file*/) {
 
 runner::Command Plan::command(const Endpoint& /*target*/) const {
     return {};
+}
+
+std::optional<Verdict> Plan::count_votes(const Endpoint& /*target*/, const Verdict& own,
+                                         std::span<const Verdict> /*votes*/) const {
+    return own;
 }
 
 Verdict Probe::on_deadline(const Progress& progress) {

@@ -31,7 +31,7 @@
 
 namespace lvs::checkers {
 
-// A change of health, or of the weight a server asks for.
+// A change of health, of the finding, or of the weight a server asks for.
 struct Transition {
     CheckId id{};
     Health state = Health::unknown;
@@ -41,6 +41,7 @@ struct Transition {
     Time at{};           // CLOCK_MONOTONIC, the same in both processes
     std::string reason;
     bool is_assumed = false;  // `state` is the configured start state, not a result; never sent in a message
+    Finding finding{};
     friend bool operator==(const Transition&, const Transition&) = default;
 };
 
@@ -58,6 +59,7 @@ struct Status {
     std::uint64_t runs = 0;
     std::uint64_t failures = 0;
     std::string reason;
+    Finding finding{};
     friend bool operator==(const Status&, const Status&) = default;
 };
 
@@ -75,7 +77,7 @@ namespace lvs::checkers::wire {
 
 inline constexpr std::size_t kMaxMessage = std::size_t{96} * 1024;
 inline constexpr std::uint32_t kMaxChecks = 1'000'000;
-inline constexpr std::uint32_t kVersion = 7;
+inline constexpr std::uint32_t kVersion = 8;
 inline constexpr std::size_t kMaxAsks = 1024;    // in one message
 inline constexpr std::size_t kMaxSockets = 250;  // in one message; the kernel takes 253
 

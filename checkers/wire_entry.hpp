@@ -12,6 +12,9 @@ struct CommonRules {
     static bool validate(CheckId id) { return id < CheckId{kMaxChecks}; }
     static bool validate(Health health) { return health <= Health::down; }
     static bool validate(Advice advice) { return advice <= Advice::standby; }
+    static bool validate(ServerCondition condition) { return condition <= ServerCondition::blocked; }
+    static bool validate(ReportedRole role) { return role <= ReportedRole::not_primary; }
+    static bool validate(RoleSource source) { return source <= RoleSource::manager; }
     static bool validate(model::ProxyProtocol version) { return version <= model::ProxyProtocol::v2; }
 };
 

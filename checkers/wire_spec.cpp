@@ -107,8 +107,9 @@ void write_all(WireWriter& out, const std::tuple<T&...>& values) {
 
 template <class Spec>
 auto sent_members_of(Spec& spec) {
-    return std::tuple_cat(std::tie(spec.id, spec.start), settings_of(spec),
-                          std::tie(spec.initial_weight_percent, spec.initial_advice, spec.proxy_protocol));
+    return std::tuple_cat(
+        std::tie(spec.id, spec.start), settings_of(spec),
+        std::tie(spec.initial_weight_percent, spec.initial_advice, spec.initial_finding, spec.proxy_protocol));
 }
 
 }  // namespace

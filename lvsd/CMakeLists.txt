@@ -36,7 +36,7 @@ target_compile_definitions(lvsd PRIVATE LVSD_LIBEXECDIR="${LVSD_LIBEXECDIR}" LVS
 install(TARGETS lvsd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 
 # The programs of a running director. The demo builds only these.
-add_custom_target(lvsd-director DEPENDS lvsd lvsctl lvsd-checker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link lvsd-acme
+add_custom_target(lvsd-director DEPENDS lvsd lvsctl lvsd-checker lvsd-dbchecker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link lvsd-acme
     lvsd-witness)
 # The targets that the lab and a package need; no tests.
 add_custom_target(lvsd-all)

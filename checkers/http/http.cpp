@@ -8,6 +8,7 @@
 
 #include "checkers/http/http_exchange.hpp"
 #include "checkers/http/http_request.hpp"
+#include "checkers/http/patroni.hpp"
 #include "checkers/kinds/database.hpp"
 #include "checkers/reason.hpp"
 #include "lvsd/base/regex.hpp"
@@ -74,6 +75,12 @@ constexpr std::array kHttpKeys{
             .example = "\"primary\"",
             .otherwise = "\"primary\" for Patroni's paths /primary, /master, /leader and /read-write, \"replica\" for "
                          "/replica, and otherwise none"},
+    KeySpec{.key = "cluster_manager",
+            .type = ValueType::boolean,
+            .doc = "With a role: whether the answer comes from the program that elects the primary. Its word can bring "
+                   "back a deposed primary.",
+            .example = "true",
+            .otherwise = "true for the paths and the answers of Patroni"},
 };
 
 struct HttpPlan final : Plan {
@@ -84,9 +91,11 @@ struct HttpPlan final : Plan {
     std::string body;
     std::optional<Regex> body_regex;
     Role role = Role::any;
+    std::optional<bool> asks_manager;  // absent: the answer decides
     bool version_2 = false;
     bool inside_tls = false;
     [[nodiscard]] bool wants_body() const { return !body.empty() || body_regex; }
+    [[nodiscard]] bool reads_body() const { return wants_body() || (role != Role::any && request.method == "GET"); }
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
 };
 
@@ -95,8 +104,8 @@ public:
     HttpProbe(const HttpPlan& plan, const Endpoint& target) : plan_(plan) {
         const auto host = plan.host.empty() ? host_of(target, plan.inside_tls ? 443 : 80) : plan.host;
         exchange_ = plan.version_2
-                        ? start_http2(plan.request, host, plan.inside_tls ? "https" : "http", plan.wants_body())
-                        : start_http1(plan.request, host, plan.wants_body());
+                        ? start_http2(plan.request, host, plan.inside_tls ? "https" : "http", plan.reads_body())
+                        : start_http1(plan.request, host, plan.reads_body());
     }
 
     Step on_connected() override { return Step::send(output_ = exchange_->take_output()); }
@@ -105,6 +114,7 @@ public:
         received_ += bytes.size();
         // evaluate() comes first: errors after the part of the answer that decides do not matter.
         const bool valid = exchange_->feed(bytes);
+        if (!valid && has_role_status()) finished_ = true;
         if (auto verdict = evaluate()) return Step::done(*std::move(verdict));
         if (!valid) return Step::done(Verdict::bad(not_http() + exchange_->error()));
         if (received_ > kMaxReceived) return Step::done(endless());
@@ -113,13 +123,25 @@ public:
 
     Verdict on_eof(const Progress& progress) override {
         if (progress.received == 0) return Probe::on_eof(progress);
-        if (!exchange_->finish())
+        if (!exchange_->finish() && !has_role_status())
             return Verdict::bad(fmt::format("connection closed after {} bytes, response incomplete", received_));
         finished_ = true;
         return evaluate().value_or(Verdict::bad("connection closed, response incomplete"));
     }
 
+    Verdict on_error(int error_number, const Progress& progress) override {
+        return has_role_status() ? on_eof(progress) : Probe::on_error(error_number, progress);
+    }
+    Verdict on_deadline(const Progress& progress) override {
+        return has_role_status() ? on_eof(progress) : Probe::on_deadline(progress);
+    }
+
 private:
+    // The status is enough for a verdict on the role, if the rest of the body does not come.
+    [[nodiscard]] bool has_role_status() const {
+        return plan_.role != Role::any && !plan_.wants_body() && exchange_->has_header();
+    }
+
     [[nodiscard]] std::string not_http() const {
         return plan_.version_2 ? "not a valid HTTP/2 response: " : "not a valid HTTP response: ";
     }
@@ -127,7 +149,28 @@ private:
     [[nodiscard]] std::optional<Verdict> evaluate() {
         auto verdict = evaluate_response();
         const bool names_role = verdict && (verdict->outcome == Outcome::ok || exchange_->status() == 503);
-        return names_role ? with_role(*std::move(verdict), plan_.role) : verdict;
+        if (!names_role || plan_.role == Role::any) return verdict;
+        const bool may_be_json = exchange_->body().empty() || exchange_->body().starts_with('{');
+        if (plan_.reads_body() && may_be_json && !finished_ && !exchange_->is_complete()) return std::nullopt;
+        return evaluate_role(with_role(*std::move(verdict), plan_.role));
+    }
+
+    [[nodiscard]] Verdict evaluate_role(Verdict verdict) const {
+        const auto answer = read_patroni(exchange_->body());
+        const auto patroni = answer.value_or(PatroniStatus{});
+        const bool passes = verdict.outcome == Outcome::ok;
+        auto& finding = verdict.finding;
+        if (plan_.asks_manager.value_or(answer.has_value())) finding.source = RoleSource::manager;
+        if (!passes && plan_.role == Role::primary) finding.role = ReportedRole::not_primary;
+        if (patroni.is_stopped) return failed_despite(verdict, "Patroni says that PostgreSQL does not run");
+        if (passes && plan_.role == Role::primary)
+            finding.role = ReportedRole::primary;
+        else if (passes || patroni.is_replica)
+            finding.role = ReportedRole::replica;
+        if (!passes && patroni.is_replica && !patroni.is_excluded && plan_.role == Role::replica &&
+            plan_.request.path.contains("lag="))
+            return failed_despite(verdict, "Patroni says that the replica is too far behind", ServerCondition::lagging);
+        return verdict;
     }
 
     [[nodiscard]] std::optional<Verdict> evaluate_response() {
@@ -242,6 +285,11 @@ Role role_of_path(std::string_view path) {
 
 Result<void> read_expectations(const Params& params, HttpPlan& plan) {
     plan.role = params.contains("role") ? role_in(params) : role_of_path(plan.request.path);
+    if (role_of_path(plan.request.path) != Role::any) plan.asks_manager = true;
+    if (const auto* asks = param<bool>(params, "cluster_manager")) {
+        if (plan.role == Role::any) return fail(std::errc::invalid_argument, "cluster_manager needs role");
+        plan.asks_manager = *asks;
+    }
     plan.accepted = value_or<std::vector<StatusRange>>(params, "status", {StatusRange{}});
     plan.accepted_text = ranges_text(plan.accepted);
     plan.body = value_or<std::string>(params, "body", "");

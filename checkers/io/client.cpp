@@ -41,6 +41,15 @@ Supervisor::Program program_of(const WorkerClient::Options& options) {
     return {.path = options.program, .arguments = {"--user", options.user}, .silence = options.silence};
 }
 
+// It gets a moment to log out, because servers warn of a connection that just ends.
+Supervisor::Program sql_program_of(const WorkerClient::Options& options) {
+    auto program = program_of(options);
+    program.name = "lvsd-dbchecker";
+    program.path = program.path.substr(0, program.path.rfind('/') + 1) + program.name;
+    program.grace = std::chrono::milliseconds(100);
+    return program;
+}
+
 Result<void> check_hello(std::span<const std::uint8_t> bytes) {
     const auto message = wire::decode_from_worker(bytes);
     if (!message) return std::unexpected(message.error());
@@ -62,8 +71,8 @@ WorkerClient::WorkerClient(asio::io_context& io, Options options, Callbacks call
 
 void WorkerClient::make_workers() {
     LVS_ASSERT(options_.workers >= 1 && options_.workers <= 16);
-    const auto program = program_of(options_);
-    for (std::size_t worker = 0; worker < options_.workers; ++worker) {
+    for (std::size_t worker = 0; worker <= options_.workers; ++worker) {
+        const auto program = worker < options_.workers ? program_of(options_) : sql_program_of(options_);
         Supervisor::Callbacks from_worker{
             .on_hello = check_hello,
             .on_ready = [this, worker] { on_ready(worker); },
@@ -78,7 +87,7 @@ void WorkerClient::make_workers() {
 }
 
 void WorkerClient::set_workers(unsigned count) {
-    if (count == workers_.size()) return;
+    if (count == options_.workers) return;
     options_.workers = count;
     replace_workers();
 }
@@ -110,13 +119,25 @@ void WorkerClient::save_result(const Slot& slot) {
     const auto& last = slot.info.last;
     if (slot.memory == nullptr || last.is_assumed) return;
     *slot.memory = {identity(slot.spec), last.at, last.state, last.advice, last.weight_percent};
+    slot.memory->finding = last.finding;
     last.reason.copy(slot.memory->reason.data(), slot.memory->reason.size());
 }
 
 void WorkerClient::start() {
     is_started_ = true;
-    for (const auto& worker : workers_)
-        worker->start();
+    for (std::size_t worker = 0; worker < workers(); ++worker)
+        workers_[worker]->start();
+}
+
+void WorkerClient::reconcile_sql_worker() {
+    const bool is_needed =
+        std::ranges::any_of(slots_, [](const auto& slot) { return slot && is_sql(slot->spec.kind); });
+    if (std::exchange(needs_sql_, is_needed) == is_needed || !is_started_) return;
+    auto& worker = *workers_.back();
+    if (is_needed) return worker.start();
+    const bool was_missing = !worker.is_ready();
+    worker.stop();
+    if (was_missing) callbacks_.on_worker(true, "lvsd-dbchecker is no longer needed");
 }
 
 void WorkerClient::stop() {
@@ -128,6 +149,11 @@ void WorkerClient::stop() {
 unsigned WorkerClient::ready() const {
     return static_cast<unsigned>(
         std::count_if(workers_.begin(), workers_.end(), [](const auto& worker) { return worker->is_ready(); }));
+}
+
+bool WorkerClient::lacks_worker() const {
+    const auto& sql = *workers_.back();
+    return ready() == (sql.is_ready() ? 1U : 0U) || (needs_sql_ && sql.is_failing());
 }
 
 std::vector<pid_t> WorkerClient::pids() const {
@@ -159,6 +185,7 @@ void WorkerClient::configure(const std::vector<CheckSpec>& specs) {
     const auto before = std::exchange(slot_of_id_, wanted);
     release_unused(wanted);
     send_puts(fresh);
+    reconcile_sql_worker();
     for (const auto& spec : specs) {
         const auto slot = slot_of_id_.find(spec.id);
         if (slot == slot_of_id_.end()) return;  // a callback has called configure() again
@@ -204,15 +231,17 @@ std::uint32_t WorkerClient::take_slot(const CheckSpec& spec, const Transition& i
     last.state = last.is_assumed ? spec.start : inherited.state;
     last.weight_percent = inherited.weight_percent;
     last.advice = inherited.advice;
+    last.finding = inherited.finding;
     last.reason = last.is_assumed ? "not checked yet" : "as before the change of the check";
     last.at = slot->since;
     if (const auto former = former_.empty() ? former_.end() : former_.find(identity(spec)); former != former_.end()) {
-        const auto& [id, at, state, advice, percent, reason] = former->second;
+        const auto& [id, at, state, advice, percent, reason, mark, finding] = former->second;
         last = {.state = state,
                 .weight_percent = percent,
                 .advice = advice,
                 .at = at,
-                .reason = {reason.data(), ::strnlen(reason.data(), reason.size())}};
+                .reason = {reason.data(), ::strnlen(reason.data(), reason.size())},
+                .finding = mark == SavedResult::kHasFinding ? finding : Finding{}};
     }
     if (memory_ != nullptr) slot->memory = &(*memory_->at(number) = {});
     save_result(*slot);
@@ -226,35 +255,48 @@ void WorkerClient::release_unused(const std::unordered_map<CheckId, std::uint32_
         if (slot) slot->users.clear();
     for (const auto& [id, number] : wanted)
         slots_[number]->users.push_back(id);
-    std::vector<std::uint32_t> dropped;
+    std::vector<Place> dropped;
     for (std::uint32_t number = 0; number < slots_.size(); ++number) {
         auto& slot = slots_[number];
         if (!slot || !slot->users.empty()) continue;
         slot_of_.erase(&slot->spec);
         release_runner(*slot);
         if (slot->memory != nullptr) *slot->memory = {};
+        dropped.push_back(place_of(number));
         slot.reset();
         free_slots_.push_back(number);
-        dropped.push_back(number);
     }
     send_drops(dropped);
 }
 
-// Slot n belongs to worker n % workers, as its check n / workers.
+// Slot n belongs to worker n % workers, as its check n / workers. In lvsd-dbchecker it is check n.
+WorkerClient::Place WorkerClient::place_of(std::uint32_t number) const {
+    if (is_sql(slots_[number]->spec.kind)) return {options_.workers, CheckId{number}};
+    return {number % options_.workers, CheckId{number / options_.workers}};
+}
+
+std::optional<std::uint32_t> WorkerClient::slot_at(Place place) const {
+    auto number = static_cast<std::uint32_t>(place.id);  // below wire::kMaxChecks
+    if (place.worker < options_.workers) number = number * options_.workers + static_cast<std::uint32_t>(place.worker);
+    if (number >= slots_.size() || !slots_[number] || place_of(number).worker != place.worker) return std::nullopt;
+    return number;
+}
+
 CheckSpec WorkerClient::wire_spec(std::uint32_t number) const {
     auto spec = slots_[number]->spec;
-    spec.id = CheckId{number / static_cast<std::uint32_t>(workers_.size())};
+    spec.id = place_of(number).id;
     const auto& last = slots_[number]->info.last;
     spec.start = last.state;
     spec.initial_weight_percent = last.weight_percent;
     spec.initial_advice = last.advice;
+    spec.initial_finding = last.finding;
     return spec;
 }
 
 void WorkerClient::send_puts(const Slots& numbers) {
     std::vector<wire::Batch<CheckSpec>> batches(workers_.size());
     for (const auto number : numbers) {
-        const auto worker = number % workers_.size();
+        const auto worker = place_of(number).worker;
         const auto spec = wire_spec(number);
         if (batches[worker].add(spec)) continue;
         workers_[worker]->send(batches[worker].take());
@@ -264,11 +306,9 @@ void WorkerClient::send_puts(const Slots& numbers) {
         if (!batches[worker].is_empty()) workers_[worker]->send(batches[worker].take());
 }
 
-void WorkerClient::send_drops(const Slots& numbers) {
+void WorkerClient::send_drops(const std::vector<Place>& places) {
     std::vector<wire::Batch<CheckId>> batches(workers_.size());
-    for (const auto number : numbers) {
-        const auto worker = number % workers_.size();
-        const CheckId id{number / static_cast<std::uint32_t>(workers_.size())};
+    for (const auto& [worker, id] : places) {
         if (batches[worker].add(id)) continue;
         workers_[worker]->send(batches[worker].take());
         LVS_ASSERT(batches[worker].add(id));
@@ -282,8 +322,8 @@ void WorkerClient::run_now(const std::vector<CheckId>& ids) {
     for (const auto id : ids) {
         const auto found = slot_of_id_.find(id);
         if (found == slot_of_id_.end()) continue;
-        const auto workers = static_cast<std::uint32_t>(workers_.size());
-        messages[found->second % workers].ids.push_back(CheckId{found->second / workers});
+        const auto place = place_of(found->second);
+        messages[place.worker].ids.push_back(place.id);
     }
     for (std::size_t worker = 0; worker < workers_.size(); ++worker)
         if (!messages[worker].ids.empty()) workers_[worker]->send(wire::encode(messages[worker]));
@@ -292,10 +332,9 @@ void WorkerClient::run_now(const std::vector<CheckId>& ids) {
 // ---- messages from the workers ----------------------------------------------------------------------------
 
 void WorkerClient::on_ready(std::size_t worker) {
-    std::vector<std::uint32_t> all;
-    for (auto number = static_cast<std::uint32_t>(worker); number < slots_.size();
-         number += static_cast<std::uint32_t>(workers_.size()))
-        if (slots_[number]) all.push_back(number);
+    Slots all;
+    for (std::uint32_t number = 0; number < slots_.size(); ++number)
+        if (slots_[number] && place_of(number).worker == worker) all.push_back(number);
     send_puts(all);
     callbacks_.on_worker(true, "the worker runs as process " + std::to_string(workers_[worker]->pid().value_or(0)));
 }
@@ -323,12 +362,12 @@ void WorkerClient::on_ask(std::size_t worker, const wire::Ask& ask) {
     wire::Sockets answer;
     std::vector<Fd> sockets;
     for (const auto id : ask.ids) {
-        const auto number = std::uint64_t{static_cast<std::uint32_t>(id)} * workers_.size() + worker;
-        auto* slot = number < slots_.size() ? slots_[number].get() : nullptr;
+        const auto number = slot_at({worker, id});
+        auto* slot = number ? slots_[*number].get() : nullptr;
         if (!slot) continue;
         const auto transport = slot->transport();
-        if (transport == Transport::command) run_command(static_cast<std::uint32_t>(number), *slot);
-        if (transport == Transport::file) send_file(static_cast<std::uint32_t>(number), *slot);
+        if (transport == Transport::command) run_command(*number, *slot);
+        if (transport == Transport::file) send_file(*number, *slot);
         if (!needs_privileged_socket(slot->spec, transport)) continue;
         if (const int error = callbacks_.refuse_socket ? callbacks_.refuse_socket(slot->spec) : 0; error != 0) {
             answer.answers.push_back({id, static_cast<std::uint16_t>(error)});
@@ -363,18 +402,17 @@ void WorkerClient::run_command(std::uint32_t number, Slot& slot) {
         if (!known || known->since != since) return;
         known->has_command = false;
         known->info.output = end.output + end.errors;
-        const auto workers = static_cast<std::uint32_t>(workers_.size());
-        workers_[number % workers]->send(wire::encode(wire::CommandDone{CheckId{number / workers}, end}));
+        const auto place = place_of(number);
+        workers_[place.worker]->send(wire::encode(wire::CommandDone{place.id, end}));
     };
     runner_->run(key_of(slot.spec), std::move(command), std::move(done));
 }
 
 void WorkerClient::send_file(std::uint32_t number, Slot& slot) {
     if (!runner_) return;
-    const auto workers = static_cast<std::uint32_t>(workers_.size());
+    const auto place = place_of(number);
     if (slot.watch) {
-        if (slot.file)
-            workers_[number % workers]->send(wire::encode(wire::FileHolds{CheckId{number / workers}, *slot.file}));
+        if (slot.file) workers_[place.worker]->send(wire::encode(wire::FileHolds{place.id, *slot.file}));
         return;
     }
     slot.watch =
@@ -393,21 +431,25 @@ void WorkerClient::release_runner(Slot& slot) const {
 }
 
 WorkerClient::Slot* WorkerClient::slot_from(std::size_t worker, CheckId wire_id, Time at) {
-    const auto number = std::uint64_t{static_cast<std::uint32_t>(wire_id)} * workers_.size() + worker;
-    auto* slot = number < slots_.size() ? slots_[number].get() : nullptr;
+    const auto number = slot_at({worker, wire_id});
+    auto* slot = number ? slots_[*number].get() : nullptr;
     return slot && at >= slot->since ? slot : nullptr;
 }
 
 void WorkerClient::on_change(std::size_t worker, Transition change) {
     auto* slot = slot_from(worker, change.id, change.at);
-    if (!slot || change.state == Health::unknown || is_same_result(change, slot->info.last)) return;
+    if (!slot || change.state == Health::unknown || !is_news(change, slot->info.last)) return;
     take_change(*slot, std::move(change));
 }
 
 void WorkerClient::take_change(Slot& slot, Transition change) {
     auto& info = slot.info;
-    if (info.history.size() == kHistory) info.history.erase(info.history.begin());
-    info.history.push_back(change);
+    if (info.last.is_assumed || !is_same_result(change, info.last)) {
+        if (info.history.size() == kHistory) info.history.erase(info.history.begin());
+        info.history.push_back(change);
+    } else {
+        change.at = info.last.at;  // only the finding is new
+    }
     info.last = change;
     save_result(slot);
     const auto users = slot.users;  // a callback may call configure()
@@ -427,7 +469,8 @@ void WorkerClient::confirm(Slot& slot, const Status& status) {
                        .advice = status.advice,
                        .latency = status.latency,
                        .at = status.at,
-                       .reason = status.reason});
+                       .reason = status.reason,
+                       .finding = status.finding});
 }
 
 void WorkerClient::on_status(std::size_t worker, Status status) {
@@ -435,7 +478,7 @@ void WorkerClient::on_status(std::size_t worker, Status status) {
     auto* slot = slot_from(worker, wire_id, status.at);
     if (!slot) return;
     slot->info.status = status;
-    if (slot->info.last.is_assumed || !is_same_result(status, slot->info.last)) confirm(*slot, status);
+    if (slot->info.last.is_assumed || is_news(status, slot->info.last)) confirm(*slot, status);
     slot = slot_from(worker, wire_id, status.at);
     if (!slot || !callbacks_.on_status) return;
     const auto users = slot->users;

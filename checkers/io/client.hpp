@@ -14,6 +14,8 @@
 // replacement continues with this health. Every message of a worker is checked and bounded, and a worker can change
 // only the results of its own checks.
 //
+// SQL checks run in one more worker, lvsd-dbchecker from the same folder. It runs only while there are such checks.
+//
 // With use_memory(), the health of every check outlives this process, and the next lvsd starts with it.
 //
 // Owner: main. Thread: the loop's. Callbacks come from the loop, on_transition also from within configure(),
@@ -44,7 +46,11 @@ struct SavedResult {
     Health state = Health::unknown;
     Advice advice = Advice::none;
     std::optional<std::uint16_t> weight_percent{};
-    std::array<char, 104> reason{};  // truncated, padded with NUL
+    std::array<char, 100> reason{};  // truncated, padded with NUL
+    // An older lvsd has four more bytes of the reason here, and none of them is kHasFinding.
+    static constexpr char kHasFinding = 1;
+    char mark = kHasFinding;
+    Finding finding{};
 };
 using Results = SharedTable<SavedResult>;
 
@@ -92,7 +98,9 @@ public:
     // Change the number of workers or their user, and restart them. The checks keep their health, history and schedule.
     void set_workers(unsigned count);
     void set_user(const std::string& user);
-    [[nodiscard]] unsigned workers() const { return static_cast<unsigned>(workers_.size()); }
+    [[nodiscard]] unsigned workers() const { return options_.workers + (needs_sql_ ? 1 : 0); }
+    // True if no lvsd-checker runs, or if lvsd-dbchecker is needed and keeps failing.
+    [[nodiscard]] bool lacks_worker() const;
     [[nodiscard]] std::size_t checks_run() const { return slot_of_.size(); }  // after merging
     [[nodiscard]] unsigned ready() const;                                     // workers that run and have said hello
     [[nodiscard]] std::vector<pid_t> pids() const;
@@ -108,6 +116,14 @@ private:
     };
     using SlotIndex = std::unordered_map<const CheckSpec*, std::uint32_t, SpecHash, SameSpec>;
 
+    struct Place {
+        std::size_t worker;
+        CheckId id;  // in the messages of this worker
+    };
+
+    [[nodiscard]] Place place_of(std::uint32_t number) const;
+    [[nodiscard]] std::optional<std::uint32_t> slot_at(Place place) const;
+    void reconcile_sql_worker();
     void make_workers();
     void replace_workers();
     void on_ready(std::size_t worker);
@@ -127,18 +143,19 @@ private:
     void save_result(const Slot& slot);
     void release_unused(const std::unordered_map<CheckId, std::uint32_t>& wanted);
     void send_puts(const Slots& numbers);
-    void send_drops(const Slots& numbers);
+    void send_drops(const std::vector<Place>& places);
     [[nodiscard]] CheckSpec wire_spec(std::uint32_t slot) const;
 
     asio::io_context& io_;
     Options options_;
     Callbacks callbacks_;
     bool is_started_ = false;
+    bool needs_sql_ = false;
     runner::Runner* runner_ = nullptr;
     Results* memory_ = nullptr;
     std::unordered_map<std::uint64_t, SavedResult> former_;  // by identity
     std::shared_ptr<WorkerClient*> self_;                    // the runner's callbacks hold it weakly
-    std::vector<std::unique_ptr<Supervisor>> workers_;
+    std::vector<std::unique_ptr<Supervisor>> workers_;       // the last one is lvsd-dbchecker
     std::vector<std::unique_ptr<Slot>> slots_;
     std::vector<std::uint32_t> free_slots_;
     SlotIndex slot_of_;                                      // keys point into the slots

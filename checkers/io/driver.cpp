@@ -42,8 +42,12 @@ Duration missed_in(Duration pause) {
     return pause > 2 * kPollInterval ? pause - kPollInterval : Duration::zero();
 }
 
-std::uint64_t tag_of(std::uint32_t slot, std::uint32_t run) {
-    return std::uint64_t{run} << 32U | slot;
+// The tag of an epoll event has 32 bits for the run, 8 for its part, and 24 for the slot.
+constexpr std::uint32_t kSlotMask = 0xff'ffff;
+static_assert(wire::kMaxChecks <= kSlotMask);
+
+std::uint64_t tag_of(std::uint32_t slot, std::uint32_t run, std::uint8_t part) {
+    return std::uint64_t{run} << 32U | std::uint64_t{part} << 24U | slot;
 }
 
 // The runner enforces the timeout of a command. The driver waits this much longer, in case the runner does not answer.
@@ -80,9 +84,7 @@ struct Driver::Check {
           target(spec.target),
           plan(std::move(shared_plan)),
           schedule(spec.interval, spec.jitter, identity(spec)),
-          health(plan->transport() == Transport::file ? 1 : spec.rise,
-                 plan->transport() == Transport::file ? 1 : spec.fall, spec.start),
-          standby(1, spec.fall, spec.initial_advice == Advice::standby ? Health::up : Health::down),
+          result(spec, plan->transport()),
           interval(spec.interval),
           timeout(spec.timeout),
           fast_interval(spec.fast_interval == Duration::zero() ? spec.interval : spec.fast_interval) {
@@ -90,8 +92,6 @@ struct Driver::Check {
             binding = std::make_unique<Binding>(
                 Binding{spec.source, spec.proxy_protocol.value_or(model::ProxyProtocol::off)});
         if (needs_privileged_socket(spec, plan->transport())) privileged = std::make_unique<PrivilegedSocket>();
-        last.weight_percent = spec.initial_weight_percent;
-        last.advice = spec.initial_advice;
     }
 
     CheckId id;
@@ -100,13 +100,13 @@ struct Driver::Check {
     std::unique_ptr<Binding> binding;
     std::unique_ptr<PrivilegedSocket> privileged;
     Schedule schedule;
-    HealthCounter health;
-    HealthCounter standby;  // while the check is down: whether the server still answers with another role
+    Assessment result;
     Duration interval;
     Duration timeout;
     Duration fast_interval;
 
-    std::unique_ptr<Run> run;  // while running
+    std::unique_ptr<RunSource> source;  // only in lvsd-dbchecker
+    std::unique_ptr<Run> run;           // while running
     std::uint32_t run_number = 0;
     Time due{};                // when the next run should start, or the current one should have
     Time started{};            // the start of the current or last run
@@ -116,15 +116,14 @@ struct Driver::Check {
     int graces = 0;            // how often the current run got more time; see kMaxGraces
     Time ended{};              // the end of the last run
     Duration latency{};
-    Verdict last{.outcome = Outcome::unchecked, .reason = "not checked yet"};
     std::uint64_t runs = 0;
     std::uint64_t failures = 0;
     bool has_news = false;  // since take_status()
     enum class Urgency : std::uint8_t { none, after_this_run, next_run } urgency = Urgency::none;
 };
 
-Driver::Driver(std::function<void(CheckId)> on_change, std::function<void(CheckId)> on_ask)
-    : on_change_(std::move(on_change)), on_ask_(std::move(on_ask)) {}
+Driver::Driver(std::function<void(CheckId)> on_change, std::function<void(CheckId)> on_ask, MakeRunSource make_source)
+    : on_change_(std::move(on_change)), on_ask_(std::move(on_ask)), make_source_(std::move(make_source)) {}
 Driver::~Driver() = default;
 
 Result<void> Driver::open() {
@@ -161,6 +160,8 @@ Result<PlanPtr> Driver::plan_of(const CheckSpec& spec) {
 Result<void> Driver::put(const CheckSpec& spec, Time now) {
     LVS_ASSERT(static_cast<std::uint32_t>(spec.id) < wire::kMaxChecks);
     if (auto valid = validate_settings(spec); !valid) return valid;
+    if (is_sql(spec.kind) != static_cast<bool>(make_source_))
+        return fail(std::errc::invalid_argument, "this worker runs no check of kind " + spec.kind);
     auto plan = plan_of(spec);
     if (!plan) return std::unexpected(plan.error());
     drop(spec.id);
@@ -169,6 +170,7 @@ Result<void> Driver::put(const CheckSpec& spec, Time now) {
     checks_[slot] = std::make_unique<Check>(spec, *std::move(plan));
     ++configured_;
     auto& check = *checks_[slot];
+    if (make_source_) check.source = make_source_(spec, check.plan);
     check.due = first_start(check, now);
     timers_.set(slot, check.due);
     return {};
@@ -229,7 +231,7 @@ void Driver::refuse(CheckId id, int error_number, Time now) {
 void Driver::deliver(CheckId id, const runner::CommandEnd& end, Time now) {
     auto* check = find(id);
     if (!check || !check->run || check->plan->transport() != Transport::command) return;
-    auto verdict = check->run->on_command(end);
+    auto verdict = check->plan->start(check->target, 0)->on_command(end);
     finish(*check, std::move(verdict), now);
 }
 
@@ -237,7 +239,7 @@ void Driver::deliver(CheckId id, const runner::WatchedFile& file, Time now) {
     auto* check = find(id);
     if (!check || check->plan->transport() != Transport::file) return;
     if (!check->run) begin(*check, now);
-    auto verdict = check->run->on_file(file);
+    auto verdict = check->plan->start(check->target, 0)->on_file(file);
     finish(*check, std::move(verdict), now);
 }
 
@@ -247,7 +249,13 @@ void Driver::begin(Check& check, Time now) {
     check.missed_before = missed_;
     check.graces = 0;
     check.run_number = ++run_number_;
-    check.run = std::make_unique<Run>(check.plan, check.target, mixed(secret_ + check.run_number));
+    const auto seed = mixed(secret_ + check.run_number);
+    if (check.source)
+        check.run = check.source->start();
+    else if (!check.plan->voters().empty())
+        check.run = make_voted_run(check.plan, seed);
+    else
+        check.run = std::make_unique<SocketRun>(check.plan, check.target, seed);
     ++running_;
 }
 
@@ -265,9 +273,11 @@ void Driver::start(Check& check, Time now, Fd made) {
         return;
     }
     const auto slot = static_cast<std::uint32_t>(check.id);
-    epoll_event event{.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data = {}};
-    event.data.u64 = tag_of(slot, check.run_number);
-    if (epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, check.run->fd(), &event) != 0) {
+    for (std::uint8_t part = 0; part < check.run->parts(); ++part) {
+        epoll_event event{.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data = {}};
+        event.data.u64 = tag_of(slot, check.run_number, part);
+        const int fd = check.run->descriptor(part);
+        if (fd < 0 || epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, fd, &event) == 0) continue;
         finish(check, Verdict::skipped("not checked: no memory left in the kernel"), now);
         return;
     }
@@ -285,24 +295,9 @@ void Driver::conclude(Check& check, Verdict verdict, Time now) {
     check.ended = now;
     check.has_news = true;
     ++check.runs;
-    bool state_changed = false;
-    if (verdict.outcome == Outcome::unchecked) {
-        ++counters_.unchecked;
-    } else {
-        if (verdict.outcome == Outcome::failed) ++check.failures;
-        state_changed = check.health.on_result(verdict.outcome == Outcome::ok);
-        if (verdict.outcome == Outcome::failed) check.standby.on_result(verdict.advice == Advice::standby);
-    }
-    // The weight that the server asked for stays until the server asks for another or is down.
-    if (verdict.outcome == Outcome::unchecked ||
-        (verdict.outcome == Outcome::failed && check.health.state() != Health::down)) {
-        verdict.weight_percent = check.last.weight_percent;
-        verdict.advice = check.last.advice;
-    }
-    if (verdict.outcome != Outcome::unchecked) verdict.advice = settled_advice(verdict, check.health, check.standby);
-    const bool weight_changed =
-        verdict.weight_percent != check.last.weight_percent || verdict.advice != check.last.advice;
-    check.last = std::move(verdict);
+    if (verdict.outcome == Outcome::unchecked) ++counters_.unchecked;
+    if (verdict.outcome == Outcome::failed) ++check.failures;
+    const bool has_changed = check.result.on_verdict(std::move(verdict));
     arm(check, now);
     if (check.urgency == Check::Urgency::next_run) {
         check.urgency = Check::Urgency::none;
@@ -311,14 +306,14 @@ void Driver::conclude(Check& check, Verdict verdict, Time now) {
         check.urgency = Check::Urgency::next_run;
         hurry(check, now);
     }
-    if (state_changed || weight_changed) on_change_(check.id);
+    if (has_changed) on_change_(check.id);
 }
 
 // Sets the next start. While results contradict the state, fast_interval counts. If the run took longer than that, the
 // next one starts at once.
 void Driver::arm(Check& check, Time now) {
     check.due = check.schedule.following(check.started);
-    if (check.fast_interval < check.interval && check.health.is_settling())
+    if (check.fast_interval < check.interval && check.result.health().is_settling())
         check.due = std::min(check.due, std::max(now, check.started + check.fast_interval));
     if (check.due < now) check.due = check.schedule.next_after(now);
     if (check.privileged) *check.privileged = {};
@@ -383,10 +378,11 @@ void Driver::on_event(std::uint64_t tag, std::uint32_t events) {
         return;
     }
     // An event of a run that ended earlier in the same round is stale.
-    auto* check = find(CheckId{static_cast<std::uint32_t>(tag)});
+    auto* check = find(CheckId{static_cast<std::uint32_t>(tag) & kSlotMask});
     if (!check || !check->run || check->run_number != tag >> 32U) return;
     check->last_event = polled_;
-    if (auto verdict = check->run->on_event(events)) finish(*check, *std::move(verdict), monotonic_now());
+    if (auto verdict = check->run->on_event(static_cast<std::uint8_t>(tag >> 24U), events))
+        finish(*check, *std::move(verdict), monotonic_now());
 }
 
 void Driver::on_timer(std::uint32_t slot, Time now) {
@@ -419,30 +415,32 @@ Transition Driver::transition(CheckId id) const {
     const auto* check = find(id);
     LVS_ASSERT(check);
     return {.id = id,
-            .state = check->health.state(),
-            .weight_percent = check->last.weight_percent,
-            .advice = check->last.advice,
+            .state = check->result.health().state(),
+            .weight_percent = check->result.last().weight_percent,
+            .advice = check->result.last().advice,
             .latency = check->latency,
             .at = check->ended,
-            .reason = check->last.reason};
+            .reason = check->result.last().reason,
+            .finding = check->result.last().finding};
 }
 
 std::optional<Status> Driver::take_status(CheckId id) {
     auto* check = find(id);
     if (!check || !std::exchange(check->has_news, false)) return std::nullopt;
     return Status{.id = id,
-                  .state = check->health.state(),
-                  .outcome = check->last.outcome,
-                  .against = check->health.against(),
-                  .weight_percent = check->last.weight_percent,
-                  .advice = check->last.advice,
-                  .certificate_days = check->last.certificate_days,
+                  .state = check->result.health().state(),
+                  .outcome = check->result.last().outcome,
+                  .against = check->result.health().against(),
+                  .weight_percent = check->result.last().weight_percent,
+                  .advice = check->result.last().advice,
+                  .certificate_days = check->result.last().certificate_days,
                   .latency = check->latency,
                   .lag = check->lag,
                   .at = check->ended,
                   .runs = check->runs,
                   .failures = check->failures,
-                  .reason = check->last.reason};
+                  .reason = check->result.last().reason,
+                  .finding = check->result.last().finding};
 }
 
 }  // namespace lvs::checkers

@@ -39,8 +39,9 @@ public:
 
     // on_change: the check's state or weight has changed. on_ask: the check needs a socket from the daemon, or the
     // result of its command or file. Answer with give(), refuse() or deliver(). Both callbacks may call only the driver's
-    // queries.
-    explicit Driver(std::function<void(CheckId)> on_change, std::function<void(CheckId)> on_ask = {});
+    // queries. With `make_source` the driver runs the SQL checks, and without it all others.
+    explicit Driver(std::function<void(CheckId)> on_change, std::function<void(CheckId)> on_ask = {},
+                    MakeRunSource make_source = {});
     ~Driver();
     Driver(const Driver&) = delete;
     Driver& operator=(const Driver&) = delete;
@@ -97,6 +98,7 @@ private:
 
     std::function<void(CheckId)> on_change_;
     std::function<void(CheckId)> on_ask_;
+    MakeRunSource make_source_;
     std::function<void(std::uint32_t)> on_watched_;
     Fd epoll_;
     std::vector<std::unique_ptr<Check>> checks_;  // by id

@@ -53,8 +53,10 @@ int pending_error(int fd) {
     return error_number;
 }
 
+}  // namespace
+
 // A check has no client. Version 2 says so with the command LOCAL. Version 1 names the check's own connection, because
-// Postfix refuses UNKNOWN. `fd` has begun to connect.
+// Postfix refuses UNKNOWN.
 std::string header_of(model::ProxyProtocol version, int fd, const Endpoint& target) {
     if (version == model::ProxyProtocol::v2) return std::string(kLocalProxyHeader);
     sockaddr_storage own{};
@@ -64,13 +66,26 @@ std::string header_of(model::ProxyProtocol version, int fd, const Endpoint& targ
     return proxy_header_v1(endpoint_of(own), target);
 }
 
-}  // namespace
-
-std::optional<Verdict> Run::failed(int error_number) {
-    return probe_->on_error(error_number, progress());
+std::optional<Verdict> SocketRun::failed(int error_number) {
+    auto verdict = probe_->on_error(error_number, progress());
+    if (error_number == ECONNRESET) return verdict;  // the server had accepted the connection
+    return with_condition(std::move(verdict), ServerCondition::unfit);
 }
 
-std::optional<Verdict> Run::open(const Endpoint& target, const Binding* binding, Fd made) {
+Verdict SocketRun::on_deadline(Duration timeout) {
+    return with_condition(probe_->on_deadline(progress(timeout)), ServerCondition::silent);
+}
+
+// For every kind of check: a target is gone if it has given no sign of life.
+Verdict SocketRun::with_condition(Verdict verdict, ServerCondition if_present) const {
+    const bool is_present =
+        plan_->transport() == Transport::tcp ? connected_ : plan_->transport() == Transport::udp && received_ != 0;
+    if (verdict.finding.condition == ServerCondition::unfit)
+        verdict.finding.condition = is_present ? if_present : ServerCondition::gone;
+    return verdict;
+}
+
+std::optional<Verdict> SocketRun::open(const Endpoint& target, const Binding* binding, Fd made) {
     const auto transport = plan_->transport();
     const int type = transport == Transport::tcp ? SOCK_STREAM : SOCK_DGRAM;
     fd_ = made ? std::move(made)
@@ -90,7 +105,7 @@ std::optional<Verdict> Run::open(const Endpoint& target, const Binding* binding,
     return std::nullopt;
 }
 
-std::optional<Verdict> Run::on_event(std::uint32_t epoll_events) {
+std::optional<Verdict> SocketRun::on_event(std::uint8_t /*part*/, std::uint32_t epoll_events) {
     if (!connected_) {
         if ((epoll_events & EPOLLERR) != 0) {
             // The kernel signals an ICMP error before it stores the number, and once more afterwards.
@@ -107,7 +122,7 @@ std::optional<Verdict> Run::on_event(std::uint32_t epoll_events) {
     return std::nullopt;
 }
 
-std::optional<Verdict> Run::finish_connecting() {
+std::optional<Verdict> SocketRun::finish_connecting() {
     connected_ = true;
     auto step = probe_->on_connected();
     // take() sends nothing if the output is empty, but a UDP probe may want an empty datagram.
@@ -119,7 +134,7 @@ std::optional<Verdict> Run::finish_connecting() {
     return verdict;
 }
 
-std::optional<Verdict> Run::take(Step step) {
+std::optional<Verdict> SocketRun::take(Step step) {
     if (step.verdict) return std::move(step.verdict);
     if (!step.output.empty()) {
         unsent_.append(step.output);
@@ -129,7 +144,7 @@ std::optional<Verdict> Run::take(Step step) {
 }
 
 // Ignores write errors: the server may have sent an answer before it closed, and read_all() still reads it.
-void Run::flush() {
+void SocketRun::flush() {
     while (!unsent_.empty()) {
         const auto sent = send(fd(), unsent_.data(), unsent_.size(), MSG_NOSIGNAL);
         if (sent < 0) return;
@@ -137,13 +152,13 @@ void Run::flush() {
     }
 }
 
-std::span<const std::uint8_t> Run::payload(std::span<const std::uint8_t> received) const {
+std::span<const std::uint8_t> SocketRun::payload(std::span<const std::uint8_t> received) const {
     if (!has_ip_header_ || received.empty()) return received;
     return received.subspan(std::min<std::size_t>(received.size(), (received[0] & 0xfU) * std::size_t{4}));
 }
 
 // `is_ending`: there is the end of the connection or an error to read after the data.
-std::optional<Verdict> Run::read_all(bool is_ending) {
+std::optional<Verdict> SocketRun::read_all(bool is_ending) {
     static thread_local std::array<std::uint8_t, 16384> buffer;
     for (;;) {
         const auto size = recv(fd(), buffer.data(), buffer.size(), 0);

@@ -4,6 +4,7 @@
 // the verdict. This closes the socket with a reset or a FIN, as the plan says.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,26 +20,52 @@ struct Binding {
     model::ProxyProtocol header = model::ProxyProtocol::off;  // only TCP has one
 };
 
+// The PROXY header of a check, or nothing. `fd` has begun to connect.
+[[nodiscard]] std::string header_of(model::ProxyProtocol version, int fd, const Endpoint& target);
+
 class Run {
 public:
     // A run fails when it has received more bytes than this.
     static constexpr std::uint64_t kMaxReceived = std::uint64_t{1} << 20U;
 
-    Run(PlanPtr plan, const Endpoint& target, std::uint64_t seed)
-        : plan_(std::move(plan)), probe_(plan_->start(target, seed)) {}
+    Run() = default;
+    Run(const Run&) = delete;
+    Run& operator=(const Run&) = delete;
+    virtual ~Run() = default;
 
     // Opens the socket, or takes `made`, and begins to connect. Returns a verdict if this fails at once.
-    [[nodiscard]] std::optional<Verdict> open(const Endpoint& target, const Binding* binding, Fd made = {});
-    // To be watched edge-triggered, for input and output.
-    [[nodiscard]] int fd() const { return fd_.get(); }
-    [[nodiscard]] std::optional<Verdict> on_event(std::uint32_t epoll_events);
-    // Replaces the functions above if the plan's transport is not a socket.
-    [[nodiscard]] Verdict on_command(const runner::CommandEnd& end) { return probe_->on_command(end); }
-    [[nodiscard]] Verdict on_file(const runner::WatchedFile& file) { return probe_->on_file(file); }
-    [[nodiscard]] bool has_socket() const { return static_cast<bool>(fd_); }
-    [[nodiscard]] Verdict on_deadline(Duration timeout) { return probe_->on_deadline(progress(timeout)); }
+    [[nodiscard]] virtual std::optional<Verdict> open(const Endpoint& target, const Binding* binding, Fd made) = 0;
+    // Each part has a descriptor, or -1. It is to be watched edge-triggered, for input and output.
+    [[nodiscard]] virtual std::uint8_t parts() const { return 1; }
+    [[nodiscard]] virtual int descriptor(std::uint8_t part) const = 0;
+    [[nodiscard]] virtual std::optional<Verdict> on_event(std::uint8_t part, std::uint32_t epoll_events) = 0;
+    [[nodiscard]] virtual Verdict on_deadline(Duration timeout) = 0;
+};
+
+// Starts the runs of one check that has state between them, such as a connection. It outlives its runs.
+class RunSource {
+public:
+    virtual ~RunSource() = default;
+    [[nodiscard]] virtual std::unique_ptr<Run> start() = 0;
+};
+using MakeRunSource = std::function<std::unique_ptr<RunSource>(const CheckSpec&, PlanPtr)>;
+
+// A run of a plan with voters: one SocketRun for the target, and one for each voter.
+[[nodiscard]] std::unique_ptr<Run> make_voted_run(PlanPtr plan, std::uint64_t seed);
+
+class SocketRun final : public Run {
+public:
+    SocketRun(PlanPtr plan, const Endpoint& target, std::uint64_t seed)
+        : plan_(std::move(plan)), probe_(plan_->start(target, seed)) {}
+
+    [[nodiscard]] std::optional<Verdict> open(const Endpoint& target, const Binding* binding, Fd made) override;
+    [[nodiscard]] int descriptor(std::uint8_t /*part*/) const override { return fd(); }
+    [[nodiscard]] std::optional<Verdict> on_event(std::uint8_t part, std::uint32_t epoll_events) override;
+    [[nodiscard]] Verdict on_deadline(Duration timeout) override;
 
 private:
+    [[nodiscard]] int fd() const { return fd_.get(); }
+    [[nodiscard]] Verdict with_condition(Verdict verdict, ServerCondition if_present) const;
     [[nodiscard]] Progress progress(Duration timeout = {}) const { return {connected_, received_, timeout}; }
     [[nodiscard]] std::optional<Verdict> failed(int error_number);
     [[nodiscard]] std::span<const std::uint8_t> payload(std::span<const std::uint8_t> received) const;

@@ -4,10 +4,12 @@
 #include <malloc.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstdio>
 
 #include "lvsd/runtime/clock.hpp"
 #include "lvsd/runtime/fd_link.hpp"
@@ -22,11 +24,32 @@ constexpr std::size_t kMemoryAtHand = std::size_t{2} << 20;
 constexpr Duration kAskTogether = std::chrono::milliseconds(10);
 constexpr std::uint32_t kStatusesPerHeartbeat = 10'000;  // slots; 50,000 checks report every 5 s
 
+bool is_link(int fd) {
+    int type = 0;
+    socklen_t size = sizeof type;
+    return getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &size) == 0 && type == SOCK_SEQPACKET;
+}
+
 }  // namespace
 
-Worker::Worker(Fd link)
+void run_worker(const char* name, int argc, char** argv, Result<void> (*serve)(const WorkerArguments&)) {
+    const auto arguments = parse_worker_arguments(argc, argv);
+    if (!arguments || !is_link(kWorkerLink)) {
+        std::fprintf(stderr, "%s is started by lvsd, see lvsd(8)\n", name);
+        _exit(2);
+    }
+    static_cast<void>(close_range(kWorkerLink + 1, ~0U, 0));
+    const auto served = serve(*arguments);
+    if (!served) std::fprintf(stderr, "%s: %s\n", name, lvs::to_string(served.error()).c_str());
+    std::fflush(stderr);
+    // Skips the destructors of static objects: they might make system calls that the sandbox forbids.
+    _exit(served ? 0 : 1);
+}
+
+Worker::Worker(Fd link, MakeRunSource make_source)
     : link_(std::move(link)),
-      driver_([this](CheckId id) { changes_[id] = driver_.transition(id); }, [this](CheckId id) { ask(id); }) {}
+      driver_([this](CheckId id) { changes_[id] = driver_.transition(id); }, [this](CheckId id) { ask(id); },
+              std::move(make_source)) {}
 
 Result<void> Worker::open(std::uint32_t max_files) {
     if (auto opened = driver_.open(); !opened) return opened;

@@ -8,12 +8,20 @@
 #include <map>
 
 #include "checkers/io/driver.hpp"
+#include "lvsd/runtime/sandbox.hpp"
 
 namespace lvs::checkers {
 
+inline constexpr int kWorkerLink = 3;  // the descriptor
+inline constexpr std::uint32_t kWorkerFiles = 262'144;
+inline constexpr const char* kSystemAuthorities = "/etc/ssl/certs/ca-certificates.crt";  // Debian's ca-certificates
+
+// The body of a worker's main(). `serve` runs if lvsd has started the process.
+[[noreturn]] void run_worker(const char* name, int argc, char** argv, Result<void> (*serve)(const WorkerArguments&));
+
 class Worker {
 public:
-    explicit Worker(Fd link);
+    explicit Worker(Fd link, MakeRunSource make_source = {});
     // Opens the driver and sends Hello. Call it before the sandbox closes.
     [[nodiscard]] Result<void> open(std::uint32_t max_files);
     // Runs until the daemon closes the link, which is not an error.

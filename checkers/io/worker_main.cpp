@@ -5,11 +5,9 @@
 //
 //   lvsd-checker --parent PID [--user NAME]
 #include <fcntl.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include <array>
-#include <cstdio>
 #include <cstdlib>
 #include <ctime>
 
@@ -22,19 +20,10 @@ namespace {
 using namespace lvs;
 using namespace lvs::checkers;
 
-constexpr int kLink = 3;
-constexpr std::uint32_t kWantedFiles = 262'144;
-
-bool is_link(int fd) {
-    int type = 0;
-    socklen_t size = sizeof type;
-    return getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &size) == 0 && type == SOCK_SEQPACKET;
-}
-
 // Opens the system's CA bundle from Debian's package ca-certificates, because the sandbox forbids open(2) later. The
 // first check that needs the bundle reads it.
 void find_authorities() {
-    const int file = open("/etc/ssl/certs/ca-certificates.crt", O_RDONLY | O_CLOEXEC);
+    const int file = open(kSystemAuthorities, O_RDONLY | O_CLOEXEC);
     if (file < 0) return;
     use_system_authorities([file] {
         std::string text;
@@ -46,11 +35,10 @@ void find_authorities() {
 }
 
 Result<void> serve(const WorkerArguments& arguments) {
-    static_cast<void>(close_range(kLink + 1, ~0U, 0));
     find_authorities();
-    const auto max_files = raise_file_limit(kWantedFiles);
+    const auto max_files = raise_file_limit(kWorkerFiles);
     if (auto dropped = drop_privileges(arguments.identity, arguments.parent); !dropped) return dropped;
-    Worker worker{Fd(kLink)};
+    Worker worker{Fd(kWorkerLink)};
     if (auto opened = worker.open(max_files); !opened) return opened;
     // Set the time zone now. Otherwise the C library opens its file inside the sandbox, for the dates of a certificate.
     setenv("TZ", "UTC0", 1);
@@ -62,14 +50,5 @@ Result<void> serve(const WorkerArguments& arguments) {
 }  // namespace
 
 int main(int argc, char** argv) {
-    const auto arguments = parse_worker_arguments(argc, argv);
-    if (!arguments || !is_link(kLink)) {
-        std::fprintf(stderr, "lvsd-checker is started by lvsd, see lvsd(8)\n");
-        return 2;
-    }
-    const auto served = serve(*arguments);
-    if (!served) std::fprintf(stderr, "lvsd-checker: %s\n", lvs::to_string(served.error()).c_str());
-    std::fflush(stderr);
-    // Skips the destructors of static objects: they might make system calls that the sandbox forbids.
-    _exit(served ? 0 : 1);
+    run_worker("lvsd-checker", argc, argv, serve);
 }

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The common parts of the checks mysql, postgres and redis: the account, the role, and a probe that never quotes the
-// password. The client libraries of these servers open sockets and files themselves, so the sandbox cannot run them.
+// The common parts of the checks mysql, postgres and redis: the account, the role, and the rules for replicas.
 #pragma once
 
 #include <array>
 
 #include "checkers/kind.hpp"
-#include "checkers/kinds/dialog.hpp"
 
 namespace lvs::checkers {
 
@@ -39,33 +37,42 @@ struct Account {
     std::string password;  // empty: there is none
     Role role = Role::any;
 };
-[[nodiscard]] Result<Account> account_in(const Params& params, std::string default_user);
+// Reads the keys `user` and `password_file`, each behind `prefix`.
+[[nodiscard]] Result<Account> account_in(const Params& params, std::string default_user,
+                                         const std::string& prefix = "");
 
-class DatabaseProbe : public Conversation {
-protected:
-    DatabaseProbe(Reader read, const Account& account) : Conversation(read), account_(account) {}
+// The verdict on a server that has said its role. `is_exclusive`: only one server can be the primary.
+[[nodiscard]] Verdict role_verdict(bool is_primary, Role wanted, bool is_exclusive = true);
+// A failure with the role that `verdict` has found.
+[[nodiscard]] Verdict failed_despite(const Verdict& verdict, std::string why,
+                                     ServerCondition condition = ServerCondition::unfit);
+// `passed`, with the condition and the reason of `obstacle` added.
+[[nodiscard]] Verdict passed_despite(Verdict passed, const Verdict& obstacle);
 
-    // Both take a message in words: "ok", "error 1045 Access denied".
-    void expect(std::string_view words) { expected_ = words; }  // a literal
-    void note(std::string words) { got_ = std::move(words); }
-    void refuse() { conclude(Verdict::bad(mismatch())); }  // the noted message
-    void conclude_role(bool is_primary, std::string_view goodbye, bool is_exclusive = true);
+inline constexpr KeySpec kMaxLagKey{
+    .key = "max_lag",
+    .type = ValueType::duration,
+    .min = Duration(std::chrono::seconds(1)).count(),
+    .max = Duration(std::chrono::hours(24)).count(),
+    .doc = "With `role = \"replica\"`: a replica that is further behind its primary is down.",
+    .example = "\"30s\""};
+inline constexpr KeySpec kRequireReplicationKey{
+    .key = "require_replication",
+    .type = ValueType::boolean,
+    .doc =
+        "With `role = \"replica\"`: whether a replica that gets no changes from a primary is down. With `false` it "
+        "serves old data, also while the primary is away.",
+    .example = "false",
+    .otherwise = "true"};
 
-    const Account& account_;
+struct ReplicaRules {
+    bool must_replicate = false;
+    std::optional<Duration> max_lag{};
 
-private:
-    [[nodiscard]] std::string mismatch() const final;
-
-    std::string_view expected_;
-    std::string got_;
+    [[nodiscard]] bool is_empty() const { return !must_replicate && !max_lag; }
+    // `verdict` has passed the server as a replica. `lag`: in seconds; absent if the server does not know it.
+    [[nodiscard]] Verdict apply(Verdict verdict, bool replicates, std::optional<std::uint64_t> lag) const;
 };
-
-[[nodiscard]] inline std::string_view until_zero(std::string_view text) {
-    return text.substr(0, text.find('\0'));
-}
-// Empty if the text is shorter.
-[[nodiscard]] inline std::string_view after(std::string_view text, std::size_t count) {
-    return text.substr(std::min(count, text.size()));
-}
+[[nodiscard]] Result<ReplicaRules> replica_rules_in(const Params& params);
 
 }  // namespace lvs::checkers

@@ -7,7 +7,7 @@
 //            message in words, as in "result 52 busy".
 //   Rule     says at which step a line is expected, what it means, and what the check sends then.
 //
-// A protocol with a login needs code, and derives its probe from Conversation (database.hpp).
+// A protocol with a login needs code, and derives its probe from Conversation (redis.hpp).
 //
 // The run ends when the server has closed the connection after the goodbye. lvsd closes these connections with a FIN.
 #pragma once

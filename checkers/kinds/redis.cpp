@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // redis: AUTH if there is an account, PING, and ROLE if a role is wanted. Source: "Redis serialization protocol".
+#include "checkers/kinds/redis.hpp"
+
 #include <fmt/core.h>
 
+#include <utility>
 #include <vector>
 
-#include "checkers/kinds/database.hpp"
+#include "checkers/reason.hpp"
 
 namespace lvs::checkers {
 
@@ -13,78 +16,129 @@ namespace {
 
 constexpr std::array kRedisServers{ServerNote{"Redis, Valkey", "nothing", ""}};
 
-class RedisProbe final : public DatabaseProbe {
+ServerCondition condition_of_reply(std::string_view line) {
+    if (line.starts_with("-ERR max number of clients")) return ServerCondition::full;
+    if (line.starts_with("-BUSY ")) return ServerCondition::busy;
+    for (const auto* refusal : {"-NOAUTH", "-WRONGPASS", "-NOPERM", "-ERR invalid password", "-ERR AUTH"})
+        if (line.starts_with(refusal)) return ServerCondition::login_refused;
+    return ServerCondition::unfit;
+}
+
+struct RedisPlan final : Plan {
+    Account account;
+    ReplicaRules replica;
+    std::uint64_t min_replicas = 0;
+    [[nodiscard]] bool closes_by_reset() const override { return false; }
+    [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
+};
+
+// A master answers ROLE with "master", its offset and the list of its replicas. A replica answers with "slave", the
+// address and port of its master, the state of the link and its offset.
+class RedisProbe final : public RedisConversation {
 public:
-    explicit RedisProbe(const Account& account) : DatabaseProbe(read_line, account) {
-        const auto bulk = [](const std::string& text) { return fmt::format("${}\r\n{}\r\n", text.size(), text); };
-        if (!account.user.empty())
-            ask(Stage::login, "*3\r\n" + bulk("AUTH") + bulk(account.user) + bulk(account.password), "+OK");
-        else if (!account.password.empty())
-            ask(Stage::login, "*2\r\n" + bulk("AUTH") + bulk(account.password), "+OK");
-        else
-            ask(Stage::ping, "PING\r\n", "+PONG");
-    }
+    explicit RedisProbe(const RedisPlan& plan) : RedisConversation(plan.account, "PING\r\n", "+PONG"), plan_(plan) {}
 
 private:
-    enum class Stage : std::uint8_t { login, ping, role };
+    enum class Stage : std::uint8_t { ping, role, replicas, port, link, lag };
     static constexpr std::string_view kQuit = "QUIT\r\n";
 
-    void ask(Stage stage, std::string_view command, std::string_view answer) {
-        stage_ = stage;
-        send(command);
-        expect(answer);
-    }
-
-    void on_message(const std::string& line) override {
-        // The text of an error can repeat a part of the command, and so of the password.
-        note(stage_ == Stage::login ? line.substr(0, line.find(' ')) : line);
-        if (stage_ == Stage::login) return line == "+OK" ? ask(Stage::ping, "PING\r\n", "+PONG") : refuse();
+    void on_line(const std::string& line) override {
         if (stage_ == Stage::ping) return on_pong(line);
-        if (line.starts_with('*') || line.starts_with('$')) return;  // the sizes of the list and of its first item
-        if (line != "master" && line != "slave") return refuse();
-        conclude_role(line == "master", kQuit);
+        if (line.starts_with('-')) return refuse(line);
+        if (line.starts_with('$')) return;  // the size of the next line
+        if (stage_ == Stage::role && !line.starts_with('*')) return on_role(line);
+        if (stage_ == Stage::replicas && line.starts_with('*'))
+            return on_replicas(parse_number(line.substr(1)).value_or(0));
+        if (stage_ == Stage::link) return on_link(line == "connected");
+        if (stage_ == Stage::port && line.starts_with(':') && parse_number(line.substr(1))) stage_ = Stage::link;
+        constexpr std::string_view kLag = "master_last_io_seconds_ago:";
+        if (stage_ == Stage::lag && line.starts_with(kLag))
+            conclude(plan_.replica.apply(role_, true, parse_number(line.substr(kLag.size()))), kQuit);
     }
 
     void on_pong(const std::string& line) {
         const bool needs_role = account_.role != Role::any;
         if (line.starts_with("-NOAUTH"))
-            return conclude(needs_role ? Verdict::bad("asks for a password; add `password_file` to the check")
+            return conclude(needs_role ? Verdict::bad("asks for a password; add `password_file` to the check",
+                                                      ServerCondition::login_refused)
                                        : Verdict::good("answered, asks for a password"),
                             kQuit);
-        if (!line.starts_with("+PONG")) return refuse();
-        needs_role ? ask(Stage::role, "ROLE\r\n", "master or slave") : conclude(Verdict::good("answered PING"), kQuit);
+        if (line.starts_with("-MASTERDOWN") && account_.role == Role::primary) return on_role("slave");
+        if (!line.starts_with("+PONG")) return refuse(line);
+        if (!needs_role) return conclude(Verdict::good("answered PING"), kQuit);
+        stage_ = Stage::role;
+        ask("ROLE\r\n", "master or slave");
     }
 
+    void on_role(const std::string& line) {
+        if (line != "master" && line != "slave") return refuse(line);
+        role_ = role_verdict(line == "master", account_.role);
+        if (role_.outcome != Outcome::ok || (plan_.min_replicas == 0 && plan_.replica.is_empty()))
+            return conclude(role_, kQuit);
+        stage_ = line == "master" ? Stage::replicas : Stage::port;
+    }
+
+    void on_replicas(std::uint64_t count) {
+        if (count >= plan_.min_replicas) return conclude(role_, kQuit);
+        conclude(failed_despite(role_, fmt::format("is primary with {} replicas, expected at least {}", count,
+                                                   plan_.min_replicas)),
+                 kQuit);
+    }
+
+    void on_link(bool is_connected) {
+        if (!is_connected || !plan_.replica.max_lag)
+            return conclude(plan_.replica.apply(role_, is_connected, std::nullopt), kQuit);
+        stage_ = Stage::lag;
+        ask("INFO replication\r\n", "master_last_io_seconds_ago");
+    }
+
+    const RedisPlan& plan_;
     Stage stage_ = Stage::ping;
+    Verdict role_;
 };
 
-struct RedisPlan final : Plan {
-    Account account;
-    [[nodiscard]] bool closes_by_reset() const override { return false; }
-    [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& /*target*/, std::uint64_t /*seed*/) const override {
-        return std::make_unique<RedisProbe>(account);
-    }
-};
+std::unique_ptr<Probe> RedisPlan::start(const Endpoint& /*target*/, std::uint64_t /*seed*/) const {
+    return std::make_unique<RedisProbe>(*this);
+}
 
 Result<PlanPtr> make_redis(const Params& params) {
     auto account = account_in(params, "");
     if (!account) return std::unexpected(account.error());
+    const auto replica = replica_rules_in(params);
+    if (!replica) return std::unexpected(replica.error());
+    if (account->role != Role::primary)
+        if (auto unused = refuse_keys(params, {"min_replicas", "sentinels"}, "needs role = \"primary\""); !unused)
+            return std::unexpected(unused.error());
     auto plan = std::make_shared<RedisPlan>();
     plan->account = *std::move(account);
-    return with_optional_tls(std::move(plan), params);
+    plan->replica = *replica;
+    plan->min_replicas = static_cast<std::uint64_t>(value_or<std::int64_t>(params, "min_replicas", 0));
+    auto server = with_optional_tls(std::move(plan), params);
+    if (!server) return server;
+    return with_sentinels(*std::move(server), params);
 }
 
 std::span<const KeySpec> redis_keys() {
     static const std::vector<KeySpec> keys = [] {
-        std::vector<KeySpec> out{{.key = "user",
-                                  .shown_to = Audience::everybody,
-                                  .min = 1,
-                                  .max = 80,
-                                  .doc = "The ACL user to log in as. It needs +ping, and +role for `role`.",
-                                  .example = "\"lvsd\"",
-                                  .otherwise = "the default user"},
-                                 kPasswordKey,
-                                 kRoleKey};
+        std::vector<KeySpec> out{
+            {.key = "user",
+             .shown_to = Audience::everybody,
+             .min = 1,
+             .max = 80,
+             .doc = "The ACL user to log in as. It needs +ping, +role for `role`, and +info for `max_lag`.",
+             .example = "\"lvsd\"",
+             .otherwise = "the default user"},
+            kPasswordKey,
+            kRoleKey,
+            kMaxLagKey,
+            kRequireReplicationKey,
+            {.key = "min_replicas",
+             .type = ValueType::integer,
+             .min = 0,
+             .max = 100,
+             .doc = "With `role = \"primary\"`: a primary with fewer connected replicas is down.",
+             .example = "1"}};
+        out.insert(out.end(), sentinel_keys().begin(), sentinel_keys().end());
         out.insert(out.end(), keys_with_tls().begin(), keys_with_tls().end());
         return out;
     }();
@@ -93,11 +147,53 @@ std::span<const KeySpec> redis_keys() {
 
 }  // namespace
 
+std::string redis_command(std::initializer_list<std::string_view> words) {
+    auto out = fmt::format("*{}\r\n", words.size());
+    for (const auto word : words)
+        out += fmt::format("${}\r\n{}\r\n", word.size(), word);
+    return out;
+}
+
+RedisConversation::RedisConversation(const Account& account, std::string command, std::string_view expected)
+    : Conversation(read_line), account_(account), after_login_(std::move(command)), expected_(expected) {
+    if (!account.user.empty())
+        send(redis_command({"AUTH", account.user, account.password}));
+    else if (!account.password.empty())
+        send(redis_command({"AUTH", account.password}));
+    else
+        send(std::exchange(after_login_, {}));
+}
+
+void RedisConversation::ask(std::string_view command, std::string_view expected) {
+    send(command);
+    expected_ = expected;
+}
+
+void RedisConversation::on_message(const std::string& line) {
+    got_ = line;
+    if (after_login_.empty()) return on_line(line);
+    // The text of an error can repeat a part of the command, and so of the password.
+    got_ = line.substr(0, line.find(' '));
+    line == "+OK" ? send(std::exchange(after_login_, {})) : refuse(line);
+}
+
+void RedisConversation::refuse(const std::string& line) {
+    const auto condition = condition_of_reply(line);
+    conclude(Verdict::bad(condition == ServerCondition::full ? "has reached maxclients" : mismatch(), condition));
+}
+
+std::string RedisConversation::mismatch() const {
+    const bool has_password = !account_.password.empty() && got_.contains(account_.password);
+    return fmt::format("expected {}, got {}", excerpt(after_login_.empty() ? expected_ : "+OK"),
+                       has_password ? "a text with the password" : excerpt(got_, 100));
+}
+
 const Kind& redis_kind() {
     static const Kind kind{{.kind = "redis",
                             .doc = "Sends PING to Redis or Valkey, and ROLE with `role`. Without `role` and "
                                    "`password_file`, a server that asks for a password is healthy. The check fails "
-                                   "while the server loads its data.",
+                                   "while the server loads its data. The lag of a replica is the time since its "
+                                   "primary last sent anything, so `max_lag` must be above repl-ping-replica-period.",
                             .keys = redis_keys(),
                             .validate = validate_by<make_redis>,
                             .speaks = speaks_tcp,

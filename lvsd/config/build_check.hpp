@@ -94,9 +94,19 @@ private:
         out.check.params = std::exchange(fields.values, {});
         follow_service(spec.keys, out.check.params);
         if (complete && spec.validate)
-            if (const auto valid = spec.validate(out.check.params); !valid)
+            if (const auto valid = spec.validate(with_socket_keys(out.check)); !valid)
                 report_.add_once(place_of_fault(fields, valid.error().context), {name, ": " + valid.error().context});
         return out;
+    }
+
+    // A kind whose library opens the socket cannot honour all of these keys.
+    [[nodiscard]] static Params with_socket_keys(const model::Check& check) {
+        auto params = check.params;
+        if (check.source) params.emplace("source", true);
+        if (!check.interface.empty()) params.emplace("interface", true);
+        if (check.fwmark) params.emplace("fwmark", true);
+        if (check.via != model::Via::server) params.emplace("via", true);
+        return params;
     }
 
     void follow_service(std::span<const KeySpec> keys, Params& params) const {

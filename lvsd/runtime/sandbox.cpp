@@ -4,8 +4,10 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <linux/capability.h>
+#include <linux/landlock.h>
 #include <linux/sockios.h>
 #include <pwd.h>
+#include <sched.h>
 #include <seccomp.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
@@ -20,6 +22,8 @@
 #include <cerrno>
 #include <csignal>
 #include <memory>
+
+#include "lvsd/runtime/fd.hpp"
 
 namespace lvs {
 
@@ -85,6 +89,24 @@ Result<void> drop_privileges(const Identity& identity, pid_t parent) {
     return {};
 }
 
+Result<void> hide_files_except(const char* folder) {
+    landlock_ruleset_attr handled{};
+    handled.handled_access_fs =
+        LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_READ_DIR | LANDLOCK_ACCESS_FS_WRITE_FILE;
+    const Fd rules(static_cast<int>(syscall(SYS_landlock_create_ruleset, &handled, sizeof handled, 0)));
+    if (!rules && (errno == ENOSYS || errno == EOPNOTSUPP || errno == EPERM)) return {};
+    if (!rules) return fail_errno(errno, "sandbox: landlock_create_ruleset");
+    if (const Fd allowed(open(folder, O_PATH | O_CLOEXEC)); allowed) {
+        const landlock_path_beneath_attr rule{.allowed_access = LANDLOCK_ACCESS_FS_READ_FILE,
+                                              .parent_fd = allowed.get()};
+        if (syscall(SYS_landlock_add_rule, rules.get(), LANDLOCK_RULE_PATH_BENEATH, &rule, 0) != 0)
+            return fail_errno(errno, "sandbox: landlock_add_rule");
+    }
+    if (syscall(SYS_landlock_restrict_self, rules.get(), 0) != 0)
+        return fail_errno(errno, "sandbox: landlock_restrict_self");
+    return {};
+}
+
 namespace {
 
 // The allowed system calls; any other one kills the process. Memory cannot become executable, and only internet sockets
@@ -128,10 +150,28 @@ int add_link_rules(scmp_filter_ctx filter) {
     return failed;
 }
 
+int add_dbchecker_rules(scmp_filter_ctx filter) {
+    int failed = 0;
+    for (const int call :
+         {SCMP_SYS(poll), SCMP_SYS(ppoll), SCMP_SYS(eventfd2), SCMP_SYS(getpeername), SCMP_SYS(memfd_create),
+          SCMP_SYS(fchmod), SCMP_SYS(fstat), SCMP_SYS(newfstatat), SCMP_SYS(statx), SCMP_SYS(lseek), SCMP_SYS(getuid),
+          SCMP_SYS(geteuid), SCMP_SYS(getgid), SCMP_SYS(getegid), SCMP_SYS(set_robust_list), SCMP_SYS(rseq)})
+        failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 0);
+    for (const auto command : std::array<scmp_datum_t, 5>{F_GETFL, F_SETFL, F_GETFD, F_SETFD, F_DUPFD_CLOEXEC})
+        failed |=
+            seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(fcntl), 1, scmp_arg_cmp{1, SCMP_CMP_EQ, command, 0});
+    failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(openat), 1,
+                               scmp_arg_cmp{2, SCMP_CMP_MASKED_EQ, O_ACCMODE | O_CREAT | O_TRUNC, O_RDONLY});
+    failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(clone), 1,
+                               scmp_arg_cmp{0, SCMP_CMP_MASKED_EQ, CLONE_THREAD, CLONE_THREAD});
+    return failed;
+}
+
 int add_rules(scmp_filter_ctx filter, Sandbox sandbox) {
     int failed = 0;
     if (sandbox == Sandbox::proxy) failed |= add_proxy_rules(filter);
     if (sandbox == Sandbox::link) failed |= add_link_rules(filter);
+    if (sandbox == Sandbox::dbchecker) failed |= add_dbchecker_rules(filter);
     if (kSanitized && sandbox != Sandbox::proxy) failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(pipe2), 0);
     for (const auto call : kAllowed)
         failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 0);
@@ -146,7 +186,8 @@ int add_rules(scmp_filter_ctx filter, Sandbox sandbox) {
 }  // namespace
 
 Result<void> install_seccomp(Sandbox sandbox) {
-    const std::unique_ptr<void, Freer<seccomp_release>> filter(seccomp_init(SCMP_ACT_KILL_PROCESS));
+    const std::uint32_t otherwise = sandbox == Sandbox::dbchecker ? SCMP_ACT_ERRNO(ENOSYS) : SCMP_ACT_KILL_PROCESS;
+    const std::unique_ptr<void, Freer<seccomp_release>> filter(seccomp_init(otherwise));
     if (!filter) return fail(std::errc::not_enough_memory, "sandbox: seccomp_init");
     if (const int error = add_rules(filter.get(), sandbox); error != 0)
         return fail(std::errc::invalid_argument, "sandbox: seccomp rules");

@@ -34,10 +34,17 @@ struct WorkerArguments {
 // An unprivileged process does only the steps that need no privileges.
 [[nodiscard]] Result<void> drop_privileges(const Identity& identity, pid_t parent);
 
+// With Landlock: afterwards the process can open only the files in `folder` and its own in memory. Call it after
+// drop_privileges() and before the first thread. It does nothing if the kernel has no Landlock.
+[[nodiscard]] Result<void> hide_files_except(const char* folder);
+
 enum class Sandbox : std::uint8_t {
     checker,
     proxy,  // may also accept connections, and splice them
     link,   // may also accept connections, and run a loop of Asio that exists already
+    // May also start threads, make files in memory, and open files to read them; see hide_files_except(). Any other
+    // system call fails with ENOSYS, because the vendors' libraries try many things that they do not need.
+    dbchecker,
 };
 [[nodiscard]] Result<void> install_seccomp(Sandbox sandbox = Sandbox::checker);
 

@@ -72,6 +72,7 @@ def test_lintian_finds_no_error(packages):
 # The files that each package must bring, as patterns of paths.
 CONTENTS = {
     "lvsd": (
+        "usr/libexec/lvsd/lvsd-dbchecker",
         "usr/sbin/lvsd", "usr/bin/lvsctl", "usr/libexec/lvsd/lvsd-checker", "usr/libexec/lvsd/lvsd-runner", "usr/libexec/lvsd/lvsd-proxy",
         "usr/libexec/lvsd/lvsd-resolver", "usr/libexec/lvsd/lvsd-link", "usr/libexec/lvsd/keepalived-notify",
         "usr/libexec/lvsd/lvsd-acme", "usr/libexec/lvsd/lvsd-acme-preload.so", "usr/libexec/lvsd/mail-notify",

@@ -6,8 +6,8 @@
 #include "probe_fuzz.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-    constexpr std::array<std::string_view, 10> kKinds{"ssh",  "mysql", "postgres", "redis", "memcached",
-                                                      "ldap", "mqtt",  "imap",     "pop3",  "ftp"};
+    constexpr std::array<std::string_view, 8> kKinds{"ssh",  "redis", "memcached", "ldap",
+                                                     "mqtt", "imap",  "pop3",      "ftp"};
     if (size != 0) lvs::checkers::fuzz_probe(kKinds.at(data[0] % kKinds.size()), {}, {data + 1, size - 1});
     return 0;
 }

@@ -72,8 +72,10 @@ def test_postgres_and_a_promotion(folder, cluster):
     assert not alerts(director, "server-down", "service-down", "two-primaries")
 
     _databases.psql(s1, f"alter role lvsd password '{NEXT_SECRET}'")
-    wait_states(director, one="down: down down")
-    command, done = repeat(director, "10.77.0.11:5432 of one")
+    wait_for(lambda: "a new login got error 28P01" in json.dumps(director.status()), 30, "the refusal is shown", interval=0.3)
+    wait_states(director, one="up: up standby")
+    command = f"lvsd --config {director.config} --run-check one/10.77.0.11:5432"
+    done = node.run(["sh", "-c", command], check=False)
     assert done.returncode == 1 and "password authentication failed" in done.stdout, done
     password_in(node, NEXT_SECRET)
     assert node.run(["sh", "-c", command]).stdout == "postgres check of 10.77.0.11:5432 passed: is primary\n"

@@ -2,11 +2,9 @@
 //
 // Logins and roles, with servers that lie. netns/checks/test_check_roles.py has the real ones.
 #include <gmock/gmock.h>
-#include <openssl/rsa.h>
 
-#include "checkers/tls/digests.hpp"
+#include "checkers/kinds/database.hpp"
 #include "checkers/wire.hpp"
-#include "lvsd/base/pem.hpp"
 #include "probe_helper.hpp"
 
 namespace lvs::checkers {
@@ -18,36 +16,6 @@ Params with_password(const std::string& password = "pencil\n") {
     return {{"role", "primary"s}, {"password_file", FileText{"/p", std::make_shared<const std::string>(password)}}};
 }
 
-std::string authentication(char code, const std::string& data = "") {
-    return "R\0\0"s + static_cast<char>((data.size() + 8) >> 8U) + static_cast<char>(data.size() + 8) + "\0\0\0"s +
-           code + data;
-}
-
-// The result after this challenge, in which "@" is the client's nonce, and these further messages.
-std::string after_challenge(std::string challenge, const std::string& more = "") {
-    ProbeRun run("postgres", with_password());
-    run.connect().say(authentication(10, "SCRAM-SHA-256\0\0"s));
-    if (const auto at = challenge.find('@'); at != std::string::npos)
-        challenge.replace(at, 1, run.sent().substr(run.sent().rfind("r=") + 2));
-    return run.say(authentication(11, challenge)).say(more).result();
-}
-
-TEST(Database, AHostileScramServerGetsNothing) {
-    EXPECT_EQ(after_challenge("r=@x,s=c2FsdA==,i=4096"), "undecided");
-    EXPECT_EQ(after_challenge("r=@x,s=c2FsdA==,i=4000000000"),
-              "failed: the password has 4000000000 SCRAM iterations, expected at most 65536");
-    EXPECT_EQ(after_challenge("r=other,s=c2FsdA==,i=1"), "failed: the SCRAM challenge is not valid");
-    EXPECT_EQ(after_challenge("r=@x,s=c2FsdA==,i=1", authentication(12, "v=AAAA")),
-              "failed: the server cannot prove that it knows the password");
-    EXPECT_EQ(after_challenge("r=@x,s=c2FsdA==,i=1", authentication(0)),
-              "failed: expected 'authentication 12', got 'authentication 0'");
-    EXPECT_THAT(after_challenge("r=@x,s=c2FsdA==,i=1", authentication(11, "again")), testing::StartsWith("failed"));
-    ProbeRun clear("postgres", with_password());
-    EXPECT_THAT(clear.connect().say(authentication(3)).result(),
-                testing::StartsWith("failed: asks for authentication 3"));
-    EXPECT_FALSE(clear.sent().contains("pencil"));
-}
-
 TEST(Database, NoReasonHasThePassword) {
     EXPECT_EQ(ProbeRun("redis", with_password()).connect().say("-ERR unknown command, args: 'penc'\r\n").result(),
               "failed: expected '+OK', got '-ERR'");
@@ -55,42 +23,6 @@ TEST(Database, NoReasonHasThePassword) {
               "failed: expected '+PONG', got a text with the password");
     for (const auto* text : {"", "\n", "two\nlines\n"})
         EXPECT_FALSE(make_plan("redis", with_password(text))) << text;
-}
-
-std::string packet_of(char sequence, const std::string& payload) {
-    return std::string{static_cast<char>(payload.size()), static_cast<char>(payload.size() >> 8U), 0, sequence} +
-           payload;
-}
-
-TEST(Database, CachingSha2SendsThePasswordOnlyEncrypted) {
-    const auto scramble = "abcdefghijklmnopqrst"s;
-    const TlsKey key(EVP_PKEY_Q_keygen(nullptr, nullptr, "RSA", std::size_t{1024}));
-    const std::unique_ptr<BIO, Freer<BIO_free_all>> text(BIO_new(BIO_s_mem()));
-    PEM_write_bio_PUBKEY(text.get(), key.get());
-    std::string public_key(BIO_ctrl_pending(text.get()), '\0');
-    BIO_read(text.get(), public_key.data(), static_cast<int>(public_key.size()));
-
-    const auto greeting = packet_of(0, "\n8.0\0"s + "1234" + scramble.substr(0, 8) + std::string(19, '\0') +
-                                           scramble.substr(8) + "\0caching_sha2_password\0"s);
-    auto params = with_password();
-    ProbeRun unasked("mysql", params);
-    EXPECT_FALSE(unasked.connect().say(greeting).say(packet_of(2, "\1\4")).sent().ends_with(packet_of(3, "\2")));
-    params["get_server_public_key"] = true;
-    ProbeRun run("mysql", params);
-    run.connect().say(greeting);
-    EXPECT_TRUE(run.say(packet_of(2, "\1\4")).sent().ends_with(packet_of(3, "\2")));
-    const auto before = run.sent().size();
-    const auto secret = run.say(packet_of(4, "\1" + public_key)).sent().substr(before + 4);
-    const std::unique_ptr<EVP_PKEY_CTX, Freer<EVP_PKEY_CTX_free>> context(EVP_PKEY_CTX_new(key.get(), nullptr));
-    EVP_PKEY_decrypt_init(context.get());
-    EVP_PKEY_CTX_set_rsa_padding(context.get(), RSA_PKCS1_OAEP_PADDING);
-    std::string plain(128, '\0');
-    auto size = plain.size();
-    ASSERT_EQ(EVP_PKEY_decrypt(context.get(), reinterpret_cast<unsigned char*>(plain.data()), &size,
-                               reinterpret_cast<const unsigned char*>(secret.data()), secret.size()),
-              1);
-    EXPECT_EQ(digests::masked(plain.substr(0, size), scramble), "pencil\0"s);
-    EXPECT_EQ(run.say(packet_of(6, "\1\4")).result(), "failed: expected 'ok', got 'packet 1'");
 }
 
 TEST(Database, OnlyTheAnswerOfARoleMakesAStandby) {
@@ -126,6 +58,92 @@ TEST(Database, AStandbyIsDownOnlyAfterFall) {
     EXPECT_EQ(advice_after("rxrxxr"), "ssssns");
     EXPECT_EQ(advice_after("rppxx"), "sspnn");
     EXPECT_EQ(advice_after("xpp"), "nnp");
+}
+
+// p: primary. r: replica. x: gone. t: timeout. f: full. q: primary, but unfit. Returns the health and the finding at the end.
+std::pair<Health, Finding> assessed(std::string_view runs) {
+    Assessment assessment(CheckSpec{}, Transport::tcp);
+    const std::map<char, Verdict> verdicts{{'p', role_verdict(true, Role::primary)},
+                                           {'r', role_verdict(false, Role::primary)},
+                                           {'q', failed_despite(role_verdict(true, Role::primary), "")},
+                                           {'x', Verdict::bad("", ServerCondition::gone)},
+                                           {'t', Verdict::bad("", ServerCondition::silent)},
+                                           {'f', Verdict::bad("", ServerCondition::full)}};
+    for (const char run : runs)
+        assessment.on_verdict(verdicts.at(run));
+    return {assessment.health().state(), assessment.last().finding};
+}
+
+TEST(Database, RolesCountAtOnceAndObstaclesNever) {
+    using enum ServerCondition;
+    using testing::Pair;
+    EXPECT_THAT(assessed("pr"), Pair(Health::up, Finding{fine, ReportedRole::replica}));
+    EXPECT_THAT(assessed("rp"), Pair(Health::down, Finding{fine, ReportedRole::primary}));
+    EXPECT_THAT(assessed("pffffftftftf"), Pair(Health::up, Finding{full, ReportedRole::primary}));
+    EXPECT_THAT(assessed("rq"), Pair(Health::down, Finding{unfit, ReportedRole::primary}));
+    EXPECT_THAT(assessed("prff"), Pair(Health::down, Finding{full, ReportedRole::replica}));
+    EXPECT_THAT(assessed("pxxxfff"), Pair(Health::down, Finding{full}));
+    EXPECT_THAT(assessed("fff"), Pair(Health::down, Finding{full}));
+    EXPECT_THAT(assessed("pttx"), Pair(Health::down, Finding{silent}));
+    EXPECT_THAT(assessed("pttxxx"), Pair(Health::down, Finding{gone}));
+}
+
+TEST(Database, TheBodyOfPatroniCounts) {
+    const auto found = [](const std::string& path, const std::string& status, const std::string& members) {
+        return ProbeRun("http", {{"path", path}})
+            .connect()
+            .say("HTTP/1.0 " + status + " X\r\n\r\n")
+            .say("{" + members + R"(, "patroni": {}})")
+            .close()
+            .verdict()
+            ->finding;
+    };
+    using enum ServerCondition;
+    const auto replica = R"("state": "running", "role": "replica")"s;
+    EXPECT_EQ(found("/primary", "200", R"("state": "stopped")").condition, unfit);
+    EXPECT_EQ(found("/primary", "200", R"("state": "unknown")"),
+              (Finding{fine, ReportedRole::primary, RoleSource::manager}));
+    EXPECT_EQ(found("/primary", "503", R"("state": "running", "role": "master")").role, ReportedRole::not_primary);
+    EXPECT_EQ(found("/primary", "503", replica).role, ReportedRole::replica);
+    EXPECT_EQ(found("/replica?lag=1MB", "503", replica).condition, lagging);
+    EXPECT_EQ(found("/replica?lag=1MB", "503", replica + R"(, "tags": {"noloadbalance": true})").condition, fine);
+    ProbeRun agent("http", {{"role", "primary"s}});
+    EXPECT_EQ(agent.connect().say("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n").deadline().verdict()->finding,
+              (Finding{fine, ReportedRole::primary, RoleSource::server}));
+}
+
+TEST(Database, RedisSaysWhyItCannotServe) {
+    const auto condition = [](const std::string& answers) {
+        const Params params{{"role", "replica"s}, {"max_lag", Duration(std::chrono::seconds(20))}};
+        return ProbeRun("redis", params).connect().say(answers).close().verdict()->finding.condition;
+    };
+    const auto replica = "+PONG\r\n*5\r\n$5\r\nslave\r\n$3\r\n::1\r\n:6379\r\n$9\r\n"s;
+    EXPECT_EQ(condition("-ERR max number of clients reached\r\n"), ServerCondition::full);
+    EXPECT_EQ(condition("-BUSY Redis is busy running a script\r\n"), ServerCondition::busy);
+    EXPECT_EQ(condition("-LOADING\r\n"), ServerCondition::unfit);
+    EXPECT_EQ(condition(replica + "handshake\r\n"), ServerCondition::not_replicating);
+    EXPECT_EQ(condition(replica + "connected\r\n:1\r\nmaster_last_io_seconds_ago:20\r\n"), ServerCondition::fine);
+    EXPECT_EQ(condition(replica + "connected\r\n:1\r\nmaster_last_io_seconds_ago:21\r\n"), ServerCondition::lagging);
+}
+
+TEST(Database, MoreThanHalfOfAllSentinelsDecide) {
+    const auto plan =
+        *make_plan("redis", {{"role", "primary"s},
+                             {"master_name", "m"s},
+                             {"sentinels", std::vector{"10.0.0.1"s, "10.0.0.2"s, "10.0.0.3"s, "10.0.0.4"s}}});
+    const auto server = [](char number) { return parse_endpoint("10.0.0."s + number + ":6379"); };
+    const auto reason = [&](std::string_view named, bool is_master = true) {
+        std::vector<Verdict> votes;
+        for (const char number : named)
+            votes.push_back({.reason = "away", .named_primary = server(number)});
+        const auto verdict = plan->count_votes(*server('1'), role_verdict(is_master, Role::primary), votes);
+        return verdict ? verdict->reason : "waits";
+    };
+    EXPECT_EQ(reason("11"), "waits");
+    EXPECT_EQ(reason("111"), "is primary");
+    EXPECT_EQ(reason("111", false), "is a replica");
+    EXPECT_EQ(reason("1222"), "the Sentinels name 10.0.0.2:6379");
+    EXPECT_EQ(reason("11--"), "no majority of the Sentinels names a primary: away");
 }
 
 TEST(Database, TheProxyHeaderOnlyAddsToTheIdentity) {

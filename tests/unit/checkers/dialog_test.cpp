@@ -38,35 +38,6 @@ TEST(Dialog, Ssh) {
     EXPECT_EQ(talk("ssh", {}).result, "failed: connection closed before any response");
 }
 
-const std::string kGreeting = "\x15\0\0\0\x0a"s + "10.11.6-MariaDB\0\1\2\3\4"s;
-
-TEST(Dialog, Mysql) {
-    const auto good = talk("mysql", {kGreeting, "\7\0\0\2\0\0\0\2\0\0\0"s});
-    EXPECT_EQ(good.result, "ok: logged in");
-    EXPECT_NE(good.sent.find("lvsd\0\0mysql_native_password\0\1\0\0\0\1"s), std::string::npos);
-    EXPECT_EQ(static_cast<std::size_t>(good.sent[0]), good.sent.size() - 4 - 5);  // the length of the first packet
-    const auto switched = talk("mysql", {kGreeting, "\x17\0\0\2\xfe"s + "caching_sha2_password\0"s, "\1\0\0\4\0"s});
-    EXPECT_EQ(switched.result, "ok: logged in");
-    EXPECT_NE(switched.sent.find("\1\0\0\3\0"s), std::string::npos);
-    EXPECT_EQ(talk("mysql", {kGreeting, "\x16\0\0\2\xff\x15\x04#28000Access denied"s}).result,
-              "failed: expected 'ok', got 'error 1045 Access denied'");
-    EXPECT_EQ(talk("mysql", {"\x10\0\0\0\xff\x69\x04Host blocked "s}).result,
-              "failed: expected 'greeting', got 'error 1129 Host blocked '");
-    EXPECT_EQ(ProbeRun("mysql", {}).connect().say("SSH-2.0-OpenSSH\r\n").result(),
-              "failed: expected 'greeting', got 'bytes SSH-2.0-OpenSSH'");
-}
-
-TEST(Dialog, Postgres) {
-    const auto good = talk("postgres", {"R\0\0\0\x08\0\0\0\0"s, "S\0\0\0\x08"s + "a\0b\0"s, "Z\0\0\0\5I"s},
-                           {{"user", "check"s}, {"database", "app"s}});
-    EXPECT_EQ(good.result, "ok: logged in");
-    EXPECT_EQ(good.sent, "\0\0\0\x37\0\3\0\0user\0check\0database\0app\0application_name\0lvsd\0\0X\0\0\0\4"s);
-    EXPECT_EQ(talk("postgres", {"R\0\0\0\x17\0\0\0\x0aSCRAM-SHA-256\0\0"s}).result,
-              "ok: answered, asks for a password");
-    EXPECT_EQ(talk("postgres", {"E\0\0\0\x20"s + "SFATAL\0C57P03\0Mstarting up\0\0"s}).result,
-              "failed: expected 'authentication 0', got 'error 57P03 starting up'");
-}
-
 TEST(Dialog, Ldap) {
     const auto good = talk("ldap", {"\x30\x0c\2\1\1\x61\7\x0a\1\0\4\0\4\0"s});
     EXPECT_EQ(good.result, "ok: answered a bind");
@@ -128,7 +99,7 @@ TEST(Dialog, AServerThatDoesNotHangUpIsHealthyAllTheSame) {
 TEST(Dialog, ConnectionsEndAsTheServerLikesIt) {
     EXPECT_TRUE((*make_plan("tcp", {}))->closes_by_reset());
     EXPECT_FALSE((*make_plan("tcp", {{"close", "fin"s}}))->closes_by_reset());
-    for (const auto* const kind : {"ssh", "mysql", "postgres", "smtp", "imap"})
+    for (const auto* const kind : {"ssh", "smtp", "imap"})
         EXPECT_FALSE((*make_plan(kind, {}))->closes_by_reset()) << kind;
     EXPECT_FALSE((*make_plan("imap", {{"tls", true}}))->closes_by_reset());
     EXPECT_FALSE(make_plan("mysql", {{"user", ""s}}));

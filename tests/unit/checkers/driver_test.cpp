@@ -69,15 +69,25 @@ TEST_F(DriverTest, SaysThatTheConnectionWasRefused) {
     const auto status = result_of(spec(target, "tcp"));
     EXPECT_EQ(status.state, Health::down);
     EXPECT_EQ(status.reason, "connect refused");
+    EXPECT_EQ(status.finding.condition, ServerCondition::gone);
+}
+
+TEST_F(DriverTest, AServerThatTakesTheConnectionIsNotGone) {
+    const Listener mute;
+    auto check = spec(mute.endpoint());
+    check.timeout = 200ms;
+    EXPECT_EQ(result_of(check).finding.condition, ServerCondition::silent);
+    const Server unhappy(answers("HTTP/1.1 500 No\r\n\r\n"));
+    EXPECT_EQ(result_of(spec(unhappy.endpoint())).finding.condition, ServerCondition::unfit);
 }
 
 TEST_F(DriverTest, AServerWhoseQueueIsFullGivesNoConnection) {
     const Listener listener(0);
-    std::vector<std::unique_ptr<checkers::Run>> fillers;  // the queue of a backlog of 0 holds one
+    std::vector<std::unique_ptr<SocketRun>> fillers;  // the queue of a backlog of 0 holds one
     const auto plan = make_plan("tcp", {});
     for (int i = 0; i < 4; ++i) {
-        fillers.push_back(std::make_unique<checkers::Run>(*plan, listener.endpoint(), 0));
-        ASSERT_FALSE(fillers.back()->open(listener.endpoint(), nullptr));
+        fillers.push_back(std::make_unique<SocketRun>(*plan, listener.endpoint(), 0));
+        ASSERT_FALSE(fillers.back()->open(listener.endpoint(), nullptr, {}));
     }
     auto check = spec(listener.endpoint(), "tcp");
     check.timeout = 200ms;
@@ -87,11 +97,11 @@ TEST_F(DriverTest, AServerWhoseQueueIsFullGivesNoConnection) {
 // To send such an error needs a raw socket, so the test only reads the option.
 TEST_F(DriverTest, AUdpSocketHearsThatItsHostIsUnreachable) {
     const auto target = *parse_endpoint("127.0.0.1:9");
-    checkers::Run run(*make_plan("udp", {}), target, 0);
-    ASSERT_FALSE(run.open(target, nullptr));
+    SocketRun run(*make_plan("udp", {}), target, 0);
+    ASSERT_FALSE(run.open(target, nullptr, {}));
     int on = 0;
     socklen_t size = sizeof on;
-    ASSERT_EQ(getsockopt(run.fd(), IPPROTO_IP, IP_RECVERR, &on, &size), 0);
+    ASSERT_EQ(getsockopt(run.descriptor(0), IPPROTO_IP, IP_RECVERR, &on, &size), 0);
     EXPECT_EQ(on, 1);
 }
 

@@ -199,10 +199,10 @@ std::optional<Verdict> ping(const Endpoint& target) {
     const auto plan = std::make_shared<EchoPlan>();
     auto made = make_socket({{.kind = "icmp"}, CheckId{}, target}, Transport::icmp);
     if (!made) return std::nullopt;
-    checkers::Run run(plan, target, 0);
+    SocketRun run(plan, target, 0);
     if (auto verdict = run.open(target, nullptr, *std::move(made))) return verdict;
     for (const auto end = monotonic_now() + kPatience; monotonic_now() < end;)
-        if (auto verdict = run.on_event(EPOLLIN | EPOLLOUT)) return verdict;
+        if (auto verdict = run.on_event(0, EPOLLIN | EPOLLOUT)) return verdict;
     return std::nullopt;
 }
 

@@ -51,16 +51,26 @@ bool switches_tls_on(const KeySpec& key) {
     return key.key == "tls" || key.key == "starttls";
 }
 
+// The other keys without which this one is an error.
+std::string companions_of(std::string_view kind, std::string_view key) {
+    if (key == "max_lag" || key == "require_replication") return ", role = 'replica'";
+    if (key == "min_replicas" || key == "cluster_manager") return ", role = 'primary'";
+    if (key == "sentinels") return ", role = 'primary', master_name = 'm'";
+    if (key == "master_name") return ", role = 'primary', sentinels = ['192.0.2.1']";
+    if (key.starts_with("sentinel_")) return ", role = 'primary', master_name = 'm', sentinels = ['192.0.2.1']";
+    return key == "expect" && checkers::is_sql(kind) ? ", query = 'select 1'" : "";
+}
+
 TEST(Kinds, EveryExampleIsAccepted) {
     ASSERT_GE(checkers::kinds().size(), 2U);
     for (const auto& kind : checkers::kinds())
         for (const auto& key : kind.keys) {
             EXPECT_FALSE(key.doc.empty()) << kind.kind << " " << key.key;
-            std::string keys = fmt::format("kind = '{}'", kind.kind);
+            std::string keys = fmt::format("kind = '{}'", kind.kind) + companions_of(kind.kind, key.key);
             for (const auto& other : kind.keys)
                 if (other.required || other.key == key.key || switches_tls_on(other))
                     keys += fmt::format(", {} = {}", other.key, other.example);
-            if (key.type == ValueType::file && key.key != "password_file")
+            if (key.type == ValueType::file && !key.key.ends_with("password_file"))
                 EXPECT_THAT(errors_of(check_with(keys)),
                             testing::AnyOf(testing::HasSubstr("PEM"), testing::HasSubstr("needs certificate")));
             else

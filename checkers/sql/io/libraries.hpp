@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The parts of lvsd-dbchecker. Each run has a thread, because even the non-blocking calls of the libraries can take
+// long: they hash passwords and do TLS handshakes. The worker's loop owns all deadlines, and never waits for a thread.
+#pragma once
+
+#include "checkers/sql/io/line.hpp"
+
+namespace lvs::checkers::sql {
+
+// The libraries take certificates and keys only from files. An empty path: there is none.
+struct TlsPaths {
+    std::string ca, certificate, key;
+};
+
+// The line outlives the connection.
+[[nodiscard]] Answer<ConnectionPtr> log_in_postgres(const Login& login, const TlsPaths& paths, Line& line);
+[[nodiscard]] Answer<ConnectionPtr> log_in_mysql(const Login& login, const TlsPaths& paths, Line& line);
+// Loads the plugins for the login methods. Call it before the sandbox closes.
+[[nodiscard]] Result<void> load_mysql_plugins();
+
+// `plan` is an SqlPlan.
+[[nodiscard]] std::unique_ptr<RunSource> make_threaded_check(const CheckSpec& spec, PlanPtr plan);
+
+}  // namespace lvs::checkers::sql

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The socket on which a library waits for its server. The thread of the run waits here. The worker's loop asks how far
+// the run has come, and can end the wait, also one inside the library.
+#pragma once
+
+#include <mutex>
+
+#include "checkers/io/run.hpp"
+#include "checkers/sql/sql.hpp"
+
+namespace lvs::checkers::sql {
+
+[[nodiscard]] std::unexpected<Failure> failure(Failure::Kind kind, std::string text);
+
+class Line {
+public:
+    enum class State : std::uint8_t {
+        unused,  // the run has no socket yet
+        connecting,
+        unacknowledged,  // TCP repeats data, so the host is away
+        connected,
+    };
+
+    Line(const Endpoint& server, const Binding& how) : target(server), binding(how) {}
+
+    // ---- for the thread of the run
+    // Finds the faults that would end the library's connect() at once. The library has only words for them.
+    [[nodiscard]] Answer<void> find_route() const;
+    // Waits until the library's new socket is connected, and sends the PROXY header.
+    [[nodiscard]] Answer<void> connect(int socket);
+    // Begins an exchange on a connected socket. It may receive Run::kMaxReceived bytes.
+    [[nodiscard]] Answer<void> use(int socket);
+    // As poll(2), without a timeout.
+    [[nodiscard]] Answer<short> wait(short events) const;
+    void release();
+
+    // ---- for the loop
+    [[nodiscard]] State state() const;
+    void cut();  // until release(), all waits fail
+
+    const Endpoint target;
+    const Binding binding;
+
+private:
+    [[nodiscard]] bool is_cut() const;
+
+    mutable std::mutex mutex_;
+    Fd socket_;  // a duplicate, because the library closes its own at any time; only the run's thread changes it
+    bool is_cut_ = false;
+    std::uint64_t received_before_ = 0;
+};
+
+}  // namespace lvs::checkers::sql

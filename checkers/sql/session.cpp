@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include <algorithm>
+
+#include "checkers/sql/sql.hpp"
+
+namespace lvs::checkers::sql {
+
+Verdict Session::run(Time now) {
+    // A server may end an idle connection. Only a new login shows whether that is a fault.
+    if (connection_ && now - last_login_ < kLoginInterval)
+        if (auto verdict = examine(); connection_) return verdict;
+    if (now - last_login_ >= pause_) log_in(now);
+    if (!connection_) return refusal_.value();
+    auto verdict = examine();
+    if (!connection_ && refusal_) return *refusal_;
+    if (!plan_.stays_connected) connection_.reset();
+    return verdict;
+}
+
+void Session::log_in(Time now) {
+    auto fresh = log_in_();
+    last_login_ = now;
+    const bool is_counted = !fresh && fresh.error().kind == Failure::Kind::broken_off;
+    pause_ = is_counted ? std::clamp<Duration>(2 * pause_, std::chrono::seconds(1), kLongestPause) : Duration::zero();
+    if (fresh) {
+        connection_ = *std::move(fresh);
+        refusal_.reset();
+        return;
+    }
+    refusal_ = plan_.verdict_of(fresh.error());
+    if (!is_obstacle(refusal_->finding.condition)) connection_.reset();
+}
+
+Verdict Session::examine() {
+    auto verdict = plan_.examine(*connection_, timeout_);
+    if (!verdict) {
+        if (verdict.error().kind != Failure::Kind::error) connection_.reset();
+        return plan_.verdict_of(verdict.error());
+    }
+    if (!refusal_ || verdict->outcome != Outcome::ok) return *std::move(verdict);
+    return passed_despite(*std::move(verdict),
+                          Verdict::bad("a new login got " + refusal_->reason, refusal_->finding.condition));
+}
+
+}  // namespace lvs::checkers::sql

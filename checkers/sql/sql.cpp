@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "checkers/sql/sql.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "checkers/reason.hpp"
+#include "checkers/tls/tls.hpp"
+#include "checkers/tls/tls_context.hpp"
+
+namespace lvs::checkers::sql {
+namespace {
+
+constexpr std::array kCommonKeys{
+    kPasswordKey,
+    kRoleKey,
+    kMaxLagKey,
+    kRequireReplicationKey,
+    KeySpec{.key = "query",
+            .min = 1,
+            .max = 4096,
+            .doc = "An SQL statement that must succeed, with at most 256 rows. With `role`, it runs only on servers "
+                   "that have the role.",
+            .example = "\"select state from maintenance\""},
+    KeySpec{.key = "expect",
+            .shown_to = Audience::admins,
+            .max = 1024,
+            .doc = "The whole text of the first column in the first row of `query`. True is \"t\" in PostgreSQL, and "
+                   "\"1\" in MariaDB and MySQL.",
+            .example = "\"open\""},
+    KeySpec{.key = "keep_connection",
+            .type = ValueType::boolean,
+            .doc = "With `true`, the connection stays open, and a new login replaces it every 10 s. With `false`, each "
+                   "run logs in and out.",
+            .example = "false",
+            .otherwise = "true"},
+    KeySpec{.key = "tls",
+            .type = ValueType::boolean,
+            .doc = "With `true`, the check demands TLS and verifies the certificate. Without that, any host that "
+                   "answers can ask for the password. With `false`, it never uses TLS.",
+            .example = "true",
+            .otherwise = "TLS if the server offers it, without verification"},
+    KeySpec{
+        .key = "verify",
+        .type = ValueType::boolean,
+        .doc =
+            "With `tls = true`: whether the server's certificate must be valid, trusted and issued for the right name.",
+        .example = "false",
+        .otherwise = "true"}};
+
+Result<void> read_tls(const Params& params, Login& login) {
+    if (!value_or<bool>(params, "tls", false)) {
+        login.tls = params.contains("tls") ? TlsMode::off : TlsMode::if_offered;
+        if (value_or<bool>(params, "verify", false))
+            return fail(std::errc::invalid_argument, "verify needs tls = true");
+        return refuse_tls_keys(params, "tls = true");
+    }
+    if (const auto valid = wrap_in_tls(nullptr, params, {}); !valid) return std::unexpected(valid.error());
+    login.tls = value_or<bool>(params, "verify", true) ? TlsMode::verified : TlsMode::required;
+    login.server_name = value_or<std::string>(params, "server_name", "");
+    if (login.server_name.find_first_of(",/@ ") != std::string::npos)
+        return fail(std::errc::invalid_argument, "server_name must be a host name");
+    login.ca = file_text(params, "ca");
+    login.certificate = file_text(params, "certificate");
+    login.key = file_text(params, "key");
+    if (login.tls == TlsMode::verified) return {};
+    return refuse_keys(params, {"ca"}, "has no effect with verify = false; remove one of them");
+}
+
+}  // namespace
+
+std::string_view Rows::at(std::size_t row, std::size_t column) const {
+    if (row >= values.size() || column >= values[row].size()) return {};
+    return values[row][column];
+}
+
+std::string_view Rows::named(std::size_t row, std::string_view column) const {
+    return at(row, static_cast<std::size_t>(std::ranges::find(columns, column) - columns.begin()));
+}
+
+std::vector<KeySpec> with_common_keys(std::span<const KeySpec> own) {
+    std::vector<KeySpec> out(own.begin(), own.end());
+    out.insert(out.end(), kCommonKeys.begin(), kCommonKeys.end());
+    for (const auto& key : tls_keys())
+        if (key.type == ValueType::file) out.push_back(key);
+    return out;
+}
+
+Result<void> SqlPlan::read(const Params& params, std::string default_user, std::string default_database) {
+    auto account = account_in(params, std::move(default_user));
+    if (!account) return std::unexpected(account.error());
+    login.account = *std::move(account);
+    login.database = value_or(params, "database", std::move(default_database));
+    if (login.database.contains('\0'))
+        return fail(std::errc::invalid_argument, "database must be the name of a database");
+    const auto replica = replica_rules_in(params);
+    if (!replica) return std::unexpected(replica.error());
+    replica_ = *replica;
+    stays_connected = value_or<bool>(params, "keep_connection", true);
+    query_ = value_or<std::string>(params, "query", "");
+    if (query_.contains('\0')) return fail(std::errc::invalid_argument, "query must not have a NUL byte");
+    if (const auto* text = param<std::string>(params, "expect")) expect_ = *text;
+    if (expect_ && query_.empty()) return fail(std::errc::invalid_argument, "expect needs query");
+    return read_tls(params, login);
+}
+
+Answer<Verdict> SqlPlan::examine(Connection& connection, Duration timeout) const {
+    auto verdict = ask_role(connection);
+    if (!verdict || query_.empty()) return verdict;
+    if (verdict->outcome != Outcome::ok && verdict->finding.condition != ServerCondition::donor) return verdict;
+    const auto rows = connection.query_within(query_, timeout);
+    if (!rows) {
+        auto failure = rows.error();
+        if (failure.kind == Failure::Kind::error)
+            failure.text = "in `query`: " + without_echo(without_password(failure.text), query_);
+        return std::unexpected(std::move(failure));
+    }
+    if (!expect_) return verdict;
+    if (rows->values.empty()) return failed_despite(*verdict, "expected the text of `expect`, got no row");
+    if (rows->at(0, 0) == *expect_) return verdict;
+    return failed_despite(*verdict, "expected the text of `expect`, got " + excerpt(without_password(rows->at(0, 0))));
+}
+
+Verdict SqlPlan::verdict_of(const Failure& failure) const {
+    const auto text = without_password(failure.text);
+    switch (failure.kind) {
+        case Failure::Kind::local:
+            return Verdict::skipped("not checked: " + text);
+        case Failure::Kind::unreachable:
+            return Verdict::bad(text, ServerCondition::gone);
+        case Failure::Kind::lost:
+        case Failure::Kind::broken_off:
+            return Verdict::bad(text);
+        case Failure::Kind::no_password:
+            if (!has_question()) return Verdict::good("answered, asks for a password");
+            return Verdict::bad("asks for a password; add `password_file` to the check",
+                                ServerCondition::login_refused);
+        case Failure::Kind::error:
+            break;
+    }
+    auto verdict = Verdict::bad(fmt::format("error {} {}", failure.code, text), condition_of(failure));
+    if (verdict.finding.condition == ServerCondition::full && !has_question()) verdict.outcome = Outcome::ok;
+    return verdict;
+}
+
+std::string SqlPlan::without_password(std::string_view text) const {
+    const auto& password = login.account.password;
+    return std::string(!password.empty() && text.contains(password) ? "(a text with the password)" : text);
+}
+
+}  // namespace lvs::checkers::sql

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The checks postgres and mysql. libpq and MariaDB Connector/C log in and carry the queries; only lvsd-dbchecker links
+// them (io/). The code here decides, and sees the server only through Connection:
+//
+//   SqlPlan   the keys of a check, its queries, and the meaning of their rows and errors (postgres.cpp, mysql.cpp)
+//   Session   one check over time: when it logs in, and which connection it asks
+//
+// A plan is immutable, so threads share it. One thread at a time uses a Session.
+#pragma once
+
+#include <expected>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "checkers/kinds/database.hpp"
+
+namespace lvs::checkers::sql {
+
+struct Failure {
+    enum class Kind : std::uint8_t {
+        local,        // this host lacks something
+        unreachable,  // there is no TCP connection
+        lost,         // the connection has ended, or cannot be used any more
+        broken_off,   // the library has ended the login, and the server holds that against this address
+        no_password,  // the server asks for a password, and the check has none
+        error,        // the server has sent an error
+    };
+    Kind kind = Kind::lost;
+    std::string text{};
+    std::string code{};  // for `error`: PostgreSQL's SQLSTATE, or MySQL's number
+};
+template <class T>
+using Answer = std::expected<T, Failure>;
+
+struct Rows {
+    static constexpr std::size_t kMax = 256;  // a longer result is a failure
+    std::vector<std::string> columns{};
+    std::vector<std::vector<std::string>> values{};  // NULL is empty
+
+    // Both return an empty text if there is no such value.
+    [[nodiscard]] std::string_view at(std::size_t row, std::size_t column) const;
+    [[nodiscard]] std::string_view named(std::size_t row, std::string_view column) const;
+};
+
+// The destructor logs out without waiting.
+class Connection {
+public:
+    virtual ~Connection() = default;
+    [[nodiscard]] virtual Answer<Rows> query(const std::string& text) = 0;
+    // Asks the server to cancel the query after `limit`.
+    [[nodiscard]] virtual Answer<Rows> query_within(const std::string& text, Duration limit) = 0;
+};
+using ConnectionPtr = std::unique_ptr<Connection>;
+
+enum class TlsMode : std::uint8_t { off, if_offered, required, verified };
+
+struct Login {
+    Account account;
+    std::string database;
+    TlsMode tls = TlsMode::if_offered;
+    std::string server_name;
+    std::string ca, certificate, key;  // PEM, or empty
+};
+
+class SqlPlan : public Plan {
+public:
+    [[nodiscard]] Result<void> read(const Params& params, std::string default_user, std::string default_database);
+    [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& /*target*/, std::uint64_t /*seed*/) const final {
+        return nullptr;
+    }
+
+    // Asks for the role, and then runs the check's own query.
+    [[nodiscard]] Answer<Verdict> examine(Connection& connection, Duration timeout) const;
+    [[nodiscard]] Verdict verdict_of(const Failure& failure) const;
+
+    Login login;
+    bool stays_connected = true;
+
+protected:
+    [[nodiscard]] virtual Answer<Verdict> ask_role(Connection& connection) const = 0;
+    [[nodiscard]] virtual ServerCondition condition_of(const Failure& error) const = 0;
+    // False if a living server is all that the check wants.
+    [[nodiscard]] virtual bool has_question() const { return login.account.role != Role::any || !query_.empty(); }
+
+    ReplicaRules replica_;
+
+private:
+    [[nodiscard]] std::string without_password(std::string_view text) const;
+
+    std::string query_;
+    std::optional<std::string> expect_;
+};
+
+// `own`, followed by the keys that both kinds have.
+[[nodiscard]] std::vector<KeySpec> with_common_keys(std::span<const KeySpec> own);
+
+class Session {
+public:
+    // An open connection does not show whether the server takes new ones, and it delays PostgreSQL's smart shutdown.
+    // So the session logs in again after this time. If an obstacle prevents that, it goes on with the old connection.
+    static constexpr Duration kLoginInterval = std::chrono::seconds(10);
+    // The pause after a login that was broken off begins with a second, and doubles up to this.
+    static constexpr Duration kLongestPause = std::chrono::hours(1);
+    using LogIn = std::function<Answer<ConnectionPtr>()>;
+
+    // The plan outlives the session.
+    Session(const SqlPlan& plan, Duration timeout, LogIn log_in)
+        : plan_(plan), timeout_(timeout), log_in_(std::move(log_in)) {}
+    [[nodiscard]] Verdict run(Time now);
+
+private:
+    void log_in(Time now);
+    [[nodiscard]] Verdict examine();
+
+    const SqlPlan& plan_;
+    Duration timeout_;
+    LogIn log_in_;
+    ConnectionPtr connection_;
+    std::optional<Verdict> refusal_;  // the last login has failed
+    Time last_login_{};
+    Duration pause_{};
+};
+
+}  // namespace lvs::checkers::sql

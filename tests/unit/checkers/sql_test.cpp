@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The decisions of the checks postgres and mysql. netns/checks/test_check_logins.py has the libraries and real servers.
+#include "checkers/sql/sql.hpp"
+
+#include <gtest/gtest.h>
+
+#include <map>
+
+namespace lvs::checkers::sql {
+namespace {
+
+using namespace std::chrono_literals;
+using Tables = std::map<std::string, std::vector<std::vector<std::string>>>;  // by a part of the query
+
+struct FakeConnection final : Connection {
+    explicit FakeConnection(const Tables& of) : tables(of) {}
+    Answer<Rows> query(const std::string& text) override {
+        for (const auto& [part, values] : tables)
+            if (text.contains(part)) return Rows{.values = values};
+        return std::unexpected(Failure{});
+    }
+    Answer<Rows> query_within(const std::string& text, Duration /*limit*/) override { return query(text); }
+    const Tables& tables;
+};
+
+struct FakeServer {
+    explicit FakeServer(const char* kind) : plan(*make_plan(kind, {{"role", std::string("primary")}})) {}
+    Finding at(Duration time) { return session.run(Time(time)).finding; }
+    Answer<ConnectionPtr> log_in() {
+        ++logins;
+        if (refusal) return std::unexpected(*refusal);
+        return std::make_unique<FakeConnection>(tables);
+    }
+
+    PlanPtr plan;
+    Tables tables;
+    std::optional<Failure> refusal;
+    int logins = 0;
+    Session session{static_cast<const SqlPlan&>(*plan), 1s, [this] { return log_in(); }};
+};
+
+TEST(Sql, AFullServerStillSaysItsRoleOnTheOldConnection) {
+    FakeServer server("postgres");
+    server.tables["recovery"] = {{"f"}};
+    EXPECT_EQ(server.at(0s).role, ReportedRole::primary);
+    server.refusal = Failure{Failure::Kind::error, "", "53300"};
+    EXPECT_EQ(server.at(9s).condition, ServerCondition::fine);
+    EXPECT_EQ(server.at(10s), (Finding{ServerCondition::full, ReportedRole::primary}));
+    server.tables["recovery"] = {{"t"}};
+    EXPECT_EQ(server.at(11s).role, ReportedRole::replica);
+    EXPECT_EQ(server.logins, 2);
+    server.refusal->code = "57P03";  // it shuts down, and waits for the old connection
+    EXPECT_EQ(server.at(20s), Finding{ServerCondition::unfit});
+}
+
+TEST(Sql, LoginsThatTheServerCountsBecomeRare) {
+    FakeServer server("mysql");
+    server.refusal = Failure{Failure::Kind::broken_off, "certificate"};
+    for (auto time = 0s; time < 1h; ++time)
+        ASSERT_EQ(server.at(time).condition, ServerCondition::unfit);
+    EXPECT_EQ(server.logins, 12);
+}
+
+TEST(Sql, AMemberOfAGroupIsOnlineInAMajority) {
+    FakeServer server("mysql");
+    server.tables["VARIABLES"] = {{"read_only", "OFF"}, {"group_replication_group_name", "a"}};
+    auto& members = server.tables["group_members"];
+    members = {{"1", "ONLINE", "PRIMARY"}, {"0", "UNREACHABLE", "SECONDARY"}, {"0", "ONLINE", "SECONDARY"}};
+    EXPECT_EQ(server.at(0s), (Finding{ServerCondition::fine, ReportedRole::primary, RoleSource::manager}));
+    const Finding outside{ServerCondition::outside_group, ReportedRole::not_primary};
+    members.pop_back();
+    EXPECT_EQ(server.at(1s), outside);
+    members = {{"1", "OFFLINE", ""}};
+    EXPECT_EQ(server.at(2s), outside);
+    members.clear();
+    EXPECT_EQ(server.at(3s), outside);
+}
+
+}  // namespace
+}  // namespace lvs::checkers::sql
