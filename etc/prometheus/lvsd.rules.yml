@@ -217,12 +217,12 @@ groups:
           description: "No virtual router and no interface has its address. lvsctl status names it. Add it to the addresses of a virtual router."
 
       - alert: LvsdClientsFail
-        expr: lvsd_alert{kind=~"no-answers|source-port-exhausted"} == 1
+        expr: lvsd_alert{kind=~"no-answers|source-port-exhausted|source-blocked"} == 1
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "Clients of {{ $labels.instance }} fail, although their servers pass the checks"
-          description: "The responses of a server bypass the director, or full NAT has no source port left. lvsctl status names the server and the remedy."
+          description: "The responses of a server bypass the director, full NAT has no source port left, or a server blocks its address. lvsctl status names the server and the remedy."
 
       - alert: LvsdOverloaded
         expr: lvsd_alert{kind="overloaded"} == 1

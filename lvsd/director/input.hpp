@@ -96,6 +96,7 @@ struct CheckRun {
     model::CheckId id{};
     engine::Run run;
     std::optional<engine::Verdict> confirmed;  // the health, if this run agrees with it
+    model::ServerCondition condition = model::ServerCondition::fine;
 };
 struct CheckSkipped {  // this machine could not run it, so the run says nothing about the server
     model::CheckId id{};

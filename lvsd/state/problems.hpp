@@ -33,6 +33,7 @@ enum class Cause : std::uint8_t {
     config_fork,       // subject: the member
     config_behind,
     check_skipped,
+    source_blocked,
     router_refused,
     address_conflict,
     tracker_script,

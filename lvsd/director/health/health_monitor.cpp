@@ -17,7 +17,12 @@ void HealthMonitor::on_result(Time now, const CheckResult& result) {
     if (auto urgent = engine_.take_urgent_checks(); !urgent.empty()) out_.add(RunChecks{std::move(urgent)});
 }
 
+void HealthMonitor::on_skipped(const CheckSkipped& check) {
+    if (!sources_.on_run(check.id, false)) skipped_.on_skipped(engine_, check.id, check.reason);
+}
+
 void HealthMonitor::on_run(Time now, const CheckRun& run) {
+    if (sources_.on_run(run.id, run.condition == model::ServerCondition::blocked)) return;
     if (run.confirmed) engine_.on_reason(run.id, run.confirmed->up, run.confirmed->reason);
     engine_.on_run(now, run.id, run.run, out_.changes());
     skipped_.on_run(run.id);
@@ -32,7 +37,7 @@ void HealthMonitor::on_failures(Time now, const ConnectionsFailed& failed) {
 
 void HealthMonitor::derive(Time now, const Observed& observed) {
     if (resolution_.catch_up(config_.resolutions())) {
-        desired_.checks.replace(engine_.checks());
+        desired_.checks.replace(sources_.configure(engine_, config_.resolution().full_nat.source_nat));
         self_check_.configure(engine_.config(), host_.facts().full_nat.is_stock());
         skipped_.forget_removed(engine_);
     }
@@ -77,6 +82,7 @@ void HealthMonitor::describe(Readings& readings) const {
     readings.daemon.self_check_fault = self_check_.fault();
     readings.daemon.self_check_error = self_check_.why();
     add_error(readings.problems, state::Cause::check_skipped, skipped_.failure());
+    sources_.add_problems(readings.problems);
     for (const auto& [tracker, result] : desired_.trackers.value)
         readings.faults[tracker] = result.why;
 }

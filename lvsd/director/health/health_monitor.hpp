@@ -8,6 +8,7 @@
 
 #include "lvsd/director/config/running_config.hpp"
 #include "lvsd/director/health/self_check.hpp"
+#include "lvsd/director/health/source_checks.hpp"
 
 namespace lvs::director {
 
@@ -18,7 +19,7 @@ public:
 
     void on_result(Time now, const CheckResult& result);
     void on_run(Time now, const CheckRun& run);
-    void on_skipped(const CheckSkipped& check) { skipped_.on_skipped(engine_, check.id, check.reason); }
+    void on_skipped(const CheckSkipped& check);
     void on_failures(Time now, const ConnectionsFailed& failed);
     void derive(Time now, const Observed& observed);
 
@@ -26,7 +27,7 @@ public:
 
     void describe(Readings& readings) const override;
     [[nodiscard]] std::uint64_t generation() const override {
-        return skipped_.generation() + desired_.trackers.generation;
+        return skipped_.generation() + sources_.generation() + desired_.trackers.generation;
     }
 
 private:
@@ -42,6 +43,7 @@ private:
 
     SelfCheck self_check_;
     SkippedChecks skipped_;
+    SourceChecks sources_;
     std::string certificate_error_;
     LastSeen resolution_, certificates_;
 };

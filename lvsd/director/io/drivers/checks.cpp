@@ -61,8 +61,9 @@ void Checks::reconcile_trials(const std::vector<engine::CheckWanted>& trials, co
     trials_.reset();
     if (trials.empty()) return;
     const auto on_run = [this](const checkers::Status& status) {  // a check that cannot run here fails
-        callbacks_.handle(
-            TrialRun{status.id, {status.outcome == checkers::Outcome::ok, status.reason, status.weight_percent}});
+        const bool passed = status.outcome == checkers::Outcome::ok &&
+                            status.finding.condition != model::ServerCondition::login_refused;
+        callbacks_.handle(TrialRun{status.id, {passed, status.reason, status.weight_percent}});
     };
     const auto run_all = [this, trials](bool up, const std::string&) {
         std::vector<model::CheckId> ids;
@@ -105,14 +106,16 @@ void Checks::on_transition(const checkers::Transition& transition) {
                                    .reason = transition.reason,
                                    .weight_percent = transition.weight_percent,
                                    .is_assumed = transition.is_assumed,
-                                   .role = role}});
+                                   .role = role,
+                                   .finding = transition.finding}});
 }
 
 void Checks::on_status(const checkers::Status& status) {
     if (const auto* kind = names_.kind(status.id)) stats_.check_duration[*kind].observe(status.latency);
     if (status.outcome == checkers::Outcome::unchecked)
         return callbacks_.handle(CheckSkipped{status.id, status.reason});
-    CheckRun run{status.id, {status.at - status.latency, status.outcome == checkers::Outcome::ok}, {}};
+    CheckRun run{
+        status.id, {status.at - status.latency, status.outcome == checkers::Outcome::ok}, {}, status.finding.condition};
     if (status.against == 0) run.confirmed = {status.state == model::Health::up, status.reason};
     callbacks_.handle(run);
 }

@@ -35,7 +35,7 @@ public:
     void carry_out(const RunChecks& run) override { workers_.run_now(run.ids); }
     void stop_checks() override;
 
-    [[nodiscard]] bool lacks_workers() const { return status_.is_started() && workers_.ready() == 0; }
+    [[nodiscard]] bool lacks_workers() const { return status_.is_started() && workers_.lacks_worker(); }
     [[nodiscard]] const state::Checker& measure();
     [[nodiscard]] checkers::WorkerClient& workers() { return workers_; }
 
