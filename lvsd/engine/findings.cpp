@@ -13,8 +13,11 @@ namespace {
 using model::ReportedRole;
 using model::ServerCondition;
 
-// The check of replicas reports the primary, too.
+// A finding does not say which role its check wants, so this follows the keys of checkers/. Galera has many writers.
 bool asks_for_primary(const model::Check& check) {
+    if (const auto* galera = param<bool>(check.params, "galera"); galera != nullptr && *galera) return false;
+    if (const auto* text = param<std::string>(check.params, "expect"); text != nullptr && check.kind == "tcp")
+        return *text == "role:master";
     if (const auto* role = param<std::string>(check.params, "role")) return *role == "primary";
     const auto* url = param<std::string>(check.params, "path");
     if (url == nullptr) return false;

@@ -7,6 +7,7 @@
 
 #include <array>
 
+#include "lvsd/director/cluster/primaries.hpp"
 #include "lvsd/director/table/closing.hpp"
 #include "tests/unit/engine/builder.hpp"
 
@@ -127,6 +128,65 @@ TEST_F(CutOffBackup, WaitsForAMasterThatRestarts) {
 TEST_F(CutOffBackup, ChoosesOnceTheMasterIsGone) {
     pass_without_master(kIntruderTime + 1s);
     EXPECT_EQ(choice(d1), kSecond);
+}
+
+// Both servers claim the role. d2 is the backup of a cluster without a key.
+class TwoClaims : public TwoDirectors {
+protected:
+    TwoClaims() {
+        claims(0);
+        claims(1);
+        primaries.after_configure(now, true);
+        step(&d1);
+    }
+    void claims(std::size_t server) {
+        const engine::Verdict verdict{
+            true, "why", {}, false, engine::Role::primary, {.role = model::ReportedRole::primary}};
+        d2.engine.on_verdict(now, status(d2).servers.at(server).checks.front(), verdict, changes);
+    }
+    void step(const Host* master) {
+        update(d1, nullptr);
+        primaries.lift(now);
+        update(d2, master);
+        primaries.depose(now, d2.choices.authorities());
+    }
+    [[nodiscard]] bool is_deposed(std::size_t server) const {
+        return status(d2).servers.at(server).deposed_by.has_value();
+    }
+
+    cluster::Replica replica{2, "seed"};
+    Primaries primaries{replica, d2.engine, changes};
+};
+
+TEST_F(TwoClaims, AChoiceWithoutClientsDeposesNobody) {
+    says(d2, 0, false);
+    step(nullptr);
+    EXPECT_EQ(choice(d2), kSecond);
+    EXPECT_FALSE(is_deposed(0));
+    set_master(d2, true);
+    step(nullptr);
+    EXPECT_TRUE(is_deposed(0));
+}
+
+TEST_F(TwoClaims, WithoutAKeyTheMastersChoiceCounts) {
+    says(d1, 0, false);
+    step(&d1);
+    EXPECT_TRUE(is_deposed(0));
+    says(d1, 0, true);
+    says(d1, 1, false);
+    step(&d1);
+    EXPECT_FALSE(is_deposed(0));
+    EXPECT_TRUE(is_deposed(1));
+}
+
+TEST_F(TwoClaims, AServerThatLeavesTheConfigurationComesBackDeposed) {
+    says(d1, 0, false);
+    step(&d1);
+    configure(d2, {kSecond});
+    primaries.after_configure(now, true);
+    configure(d2, {kFirst, kSecond});
+    primaries.after_configure(now, true);
+    EXPECT_TRUE(is_deposed(0));
 }
 
 TEST_F(TwoDirectors, AFormerMasterSpeaksOnlyForTheServerThatHadItsClients) {

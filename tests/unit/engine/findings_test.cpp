@@ -83,6 +83,15 @@ TEST_F(Found, ThePrimaryDoesNotClaimAServiceOfReplicas) {
     EXPECT_EQ(status().servers[1].state, ServerState::down);
 }
 
+TEST_F(Found, ATcpCheckCanAskForThePrimaryButGaleraHasNone) {
+    of.servers[0].checks[0].params["expect"] = std::string("role:master");
+    of.servers[1].checks[0].params = {{"role", std::string("primary")}, {"galera", true}};
+    start();
+    finds(0, false, {Is::fine, Says::replica}, Role::other);
+    EXPECT_TRUE(status().servers[0].seen_as_replica);
+    EXPECT_EQ(status().servers[1].claim, Claim::none);
+}
+
 TEST_F(Found, ADeposedServerIsWorseThanNone) {
     of.on_failure = model::OnFailure::weight0;
     start_with_roles();
