@@ -152,10 +152,10 @@ int add_link_rules(scmp_filter_ctx filter) {
 
 int add_dbchecker_rules(scmp_filter_ctx filter) {
     int failed = 0;
-    for (const int call :
-         {SCMP_SYS(poll), SCMP_SYS(ppoll), SCMP_SYS(eventfd2), SCMP_SYS(getpeername), SCMP_SYS(memfd_create),
-          SCMP_SYS(fchmod), SCMP_SYS(fstat), SCMP_SYS(newfstatat), SCMP_SYS(statx), SCMP_SYS(lseek), SCMP_SYS(getuid),
-          SCMP_SYS(geteuid), SCMP_SYS(getgid), SCMP_SYS(getegid), SCMP_SYS(set_robust_list), SCMP_SYS(rseq)})
+    for (const int call : {SCMP_SYS(poll), SCMP_SYS(ppoll), SCMP_SYS(eventfd2), SCMP_SYS(getpeername),
+                           SCMP_SYS(memfd_create), SCMP_SYS(fchmod), SCMP_SYS(stat), SCMP_SYS(fstat),
+                           SCMP_SYS(newfstatat), SCMP_SYS(statx), SCMP_SYS(lseek), SCMP_SYS(getuid), SCMP_SYS(geteuid),
+                           SCMP_SYS(getgid), SCMP_SYS(getegid), SCMP_SYS(set_robust_list), SCMP_SYS(rseq)})
         failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 0);
     for (const auto command : std::array<scmp_datum_t, 5>{F_GETFL, F_SETFL, F_GETFD, F_SETFD, F_DUPFD_CLOEXEC})
         failed |=
