@@ -5,6 +5,21 @@
 #include "checkers/checkers.hpp"
 
 namespace lvs::checkers {
+namespace {
+
+// A replica is a standby at once. A bare denial is an ordinary failure until it has come `fall` times in a row, also if
+// the check is down already: a Patroni that restarts beside a working primary first refuses, and then says 503 once.
+void count_standby(Verdict& verdict, bool is_first, HealthCounter& standby) {
+    if (verdict.outcome == Outcome::ok && standby.state() == Health::up) return;
+    const bool has_other_role = verdict.advice == Advice::standby;
+    if (has_other_role && (is_first || verdict.finding.role != ReportedRole::not_primary)) standby.reset(Health::up);
+    standby.on_result(has_other_role);
+    if (!has_other_role || standby.state() == Health::up) return;
+    verdict.advice = Advice::none;
+    verdict.finding.condition = ServerCondition::unfit;
+}
+
+}  // namespace
 
 HealthCounter::HealthCounter(std::uint32_t rise, std::uint32_t fall, Health initial)
     : rise_(rise), fall_(fall), state_(initial) {
@@ -34,7 +49,7 @@ Advice settled_advice(const Verdict& verdict, const HealthCounter& health, Healt
 
 Assessment::Assessment(const CheckSpec& spec, Transport transport)
     : health_(transport == Transport::file ? 1 : spec.rise, transport == Transport::file ? 1 : spec.fall, spec.start),
-      standby_(1, spec.fall, spec.initial_advice == Advice::standby ? Health::up : Health::down),
+      standby_(spec.fall, spec.fall, spec.initial_advice == Advice::standby ? Health::up : Health::down),
       present_(1, spec.fall, spec.start == Health::unknown ? Health::unknown : Health::up),
       answer_(spec.initial_finding) {
     last_.weight_percent = spec.initial_weight_percent;
@@ -65,8 +80,8 @@ bool Assessment::on_verdict(Verdict verdict) {
 
 void Assessment::count(Verdict& verdict) {
     const bool passed = verdict.outcome == Outcome::ok;
+    count_standby(verdict, health_.state() == Health::unknown, standby_);
     health_.on_result(passed);
-    if (!passed) standby_.on_result(verdict.advice == Advice::standby);
     // The weight that the server asked for stays until the server asks for another or is down.
     if (!passed && health_.state() != Health::down) {
         verdict.weight_percent = last_.weight_percent;

@@ -60,15 +60,17 @@ TEST(Database, AStandbyIsDownOnlyAfterFall) {
     EXPECT_EQ(advice_after("xpp"), "nnp");
 }
 
-// p: primary. r: replica. x: gone. t: timeout. f: full. q: primary, but unfit. Returns the health and the finding at the end.
+// p: primary. r: replica. x: gone. t: timeout. f: full. q: primary, but unfit. n: not primary.
+// Returns the health and the finding at the end.
 std::pair<Health, Finding> assessed(std::string_view runs) {
     Assessment assessment(CheckSpec{}, Transport::tcp);
-    const std::map<char, Verdict> verdicts{{'p', role_verdict(true, Role::primary)},
-                                           {'r', role_verdict(false, Role::primary)},
-                                           {'q', failed_despite(role_verdict(true, Role::primary), "")},
-                                           {'x', Verdict::bad("", ServerCondition::gone)},
-                                           {'t', Verdict::bad("", ServerCondition::silent)},
-                                           {'f', Verdict::bad("", ServerCondition::full)}};
+    auto denial = role_verdict(false, Role::primary);
+    denial.finding.role = ReportedRole::not_primary;
+    const std::map<char, Verdict> verdicts{
+        {'p', role_verdict(true, Role::primary)},       {'n', denial},
+        {'r', role_verdict(false, Role::primary)},      {'q', failed_despite(role_verdict(true, Role::primary), "")},
+        {'x', Verdict::bad("", ServerCondition::gone)}, {'t', Verdict::bad("", ServerCondition::silent)},
+        {'f', Verdict::bad("", ServerCondition::full)}};
     for (const char run : runs)
         assessment.on_verdict(verdicts.at(run));
     return {assessment.health().state(), assessment.last().finding};
@@ -86,6 +88,17 @@ TEST(Database, RolesCountAtOnceAndObstaclesNever) {
     EXPECT_THAT(assessed("fff"), Pair(Health::down, Finding{full}));
     EXPECT_THAT(assessed("pttx"), Pair(Health::down, Finding{silent}));
     EXPECT_THAT(assessed("pttxxx"), Pair(Health::down, Finding{gone}));
+}
+
+TEST(Database, ADenialNeedsFallRunsAlsoAfterOtherFailures) {
+    const auto down = [](ServerCondition condition) {
+        return std::pair(Health::down, Finding{condition, ReportedRole::not_primary});
+    };
+    for (const auto* runs : {"pxxxn", "pttn", "pxxxnnxn", "pxxxnnpn"})
+        EXPECT_EQ(assessed(runs), down(ServerCondition::unfit)) << runs;
+    for (const auto* runs : {"n", "rn", "pnnn", "pxxxnnn"})
+        EXPECT_EQ(assessed(runs), down(ServerCondition::fine)) << runs;
+    EXPECT_EQ(assessed("pxxxr").second, (Finding{ServerCondition::fine, ReportedRole::replica}));
 }
 
 TEST(Database, TheBodyOfPatroniCounts) {
