@@ -63,8 +63,9 @@ GROUPS = {
     "servers": (  # only for the full and the long tests
         "openssh-server", "mariadb-server", "postgresql", "redis-server", "memcached", "slapd", "mosquitto", "dovecot-imapd",
         "dovecot-pop3d", "vsftpd", "galera-4", "lftp", "tnftp", "sip-tester", "uacme", "gunicorn", "bind9-dnsutils",
-        "tinyproxy-bin",
+        "tinyproxy-bin", "patroni", "python3-etcd", "etcd-server",
     ),
+    "databases": ("haproxy", "mariadb-backup", "python3-psycopg2", "python3-pymysql", "python3-cryptography", "socat"),  # bench/databases.py
     "proftpd": ("proftpd-core",),  # it conflicts with vsftpd
     "postfix": ("postfix",),  # it is installed, because it does not start without the files that its maintainer scripts make
 }
@@ -76,7 +77,7 @@ OTHER_NAMES = {
 
 # Packages that bring a service, and the services.
 SERVICES = {"nginx-light": ("nginx",), "frr": ("frr",), "bird2": ("bird",), "keepalived": ("keepalived",), "ipvsadm": ("ipvsadm",),
-            "exabgp": ("exabgp",), "etcd-server": ("etcd",),
+            "exabgp": ("exabgp",), "patroni": ("patroni",), "etcd-server": ("etcd",),
             "prometheus": ("prometheus",), "unbound": ("unbound",), "haproxy": ("haproxy",), "openssh-server": ("ssh",),
             "mariadb-server": ("mariadb",), "postgresql": ("postgresql",), "redis-server": ("redis-server",),
             "memcached": ("memcached",), "slapd": ("slapd",), "mosquitto": ("mosquitto",), "dovecot-imapd": ("dovecot",),

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Carries out etc/doc/databases.md with PostgreSQL, Redis and Galera, and a stand-in for Patroni. This machine needs no IPVS,
+"""Carries out etc/doc/databases.md with PostgreSQL under Patroni, Redis and Galera. This machine needs no IPVS,
 so the services get the other method that the guide names."""
 
 from pathlib import Path
@@ -11,7 +11,7 @@ from labkit.guides.networks import ONE_NETWORK
 from labkit.guides.page import text_of
 from labkit.guides.reader import Reader
 from labkit.loading import load
-from labkit.sessions import StandIn
+from labkit.waiting import wait_for
 
 LAB = {"size": "full"}
 
@@ -23,13 +23,22 @@ folder = load(Path(__file__).with_name("test_check_servers.py")).folder
 def test_the_guide_works(folder, make_cluster):
     cluster = make_cluster(ONE_NETWORK)
     reader, servers = Reader(cluster), [cluster["s1"], cluster["s2"]]
-    _databases.postgres(folder, *servers)
+    _databases.etcd(cluster["c1"])
+    _databases.patroni(folder, servers, cluster["c1"])
     _databases.redis(folder, *servers)
     _databases.galera(folder, servers)
-    for server, role in zip(servers, ("/primary", "/replica")):
-        StandIn(server, (), {role})
+    for server in servers:
         for name, text in (("sudo", 'shift 2; PGHOST=127.0.0.1 PGUSER=postgres exec "$@"'),
                            ("mariadb", f'exec /usr/bin/mariadb --no-defaults --socket={folder}/mysql-{server.name}/socket "$@"')):
             reader.add_program(server.name, name, f"#!/bin/sh\n{text}\n")
     reader.follow(text_of("databases").replace('forward = "fullnat"', f'forward = "{METHOD}"'))
+    reader.assert_healthy()
+
+    def server_at(port: int) -> str:
+        return reader.type("c1", f"PGPASSWORD=CHANGE-ME psql -h 192.0.2.10 -p {port} -U lvsd postgres -Atc 'select inet_server_addr()'").stdout.strip()
+
+    for old, new in (servers, reversed(servers)):  # the second one returns to a server that was deposed
+        _databases.switchover(old, new)
+        wait_for(lambda: [server_at(port) for port in (5000, 5432, 5433)] == [new.address(), new.address(), old.address()], 90,
+                 f"all services follow the switchover to {new.name}", interval=0.5)
     reader.assert_healthy()
