@@ -9,7 +9,7 @@
 // requests instead of on one request: each condition splits the set. That gives a list of routes of which the first
 // match counts. A route gets a `priority` only where lvsd would otherwise prefer a later one.
 //
-// Reading takes the words of the statements (statement.hpp). The later steps only add remarks.
+// Reading takes the words of the statements (statement.hpp). The later steps add remarks, and take the few lines that Proxy names.
 //
 // lvsd must refuse every request that HAProxy refused. So a lost word is unsafe unless harmless.cpp lists it, and an inexact
 // condition is unsafe unless Splitter::is_safe() shows that it admits nobody.
@@ -17,6 +17,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 
 #include "lvsd/import/haproxy/request_set.hpp"
 #include "lvsd/import/statement.hpp"
@@ -102,6 +103,7 @@ struct Server {
     const Statement* source = nullptr;
     model::RealServer server{};
     bool is_checked = false, is_backup = false, is_disabled = false, closes_sessions = false;
+    bool closes_backup_sessions = false;
     model::Check check{.interval = std::chrono::seconds(2), .rise = 2, .fall = 3};  // its times and its target
     std::optional<bool> checks_tls{};
     std::string check_name{};  // for TLS
@@ -144,8 +146,14 @@ struct Proxy {
     std::vector<const Statement*> dialogue{};  // `tcp-check`
     std::optional<std::uint16_t> check_port{};
     bool checks_tls = false;
+    std::set<std::string> single_steps{};  // the steps of this section of which a check of lvsd has only one
     std::string scheduler = "wrr", hash_by = "client", cookie{};
     bool sticks_to_client = false, uses_all_backups = false, is_transparent = false, retries = true;
+
+    // These lines have a meaning only in some services. Their words stay in the account until one takes them.
+    const Statement* sticks_to_address = nullptr;  // `stick on dst`
+    const Statement* balances_first = nullptr;
+    std::vector<const Statement*> server_rules{};  // `use-server`
 };
 
 struct File {
@@ -179,6 +187,15 @@ void read_bind(const Statement& statement, Proxy& proxy, File& file);
 void read_server(const Statement& statement, Proxy& proxy, File& file);
 [[nodiscard]] bool read_check(const Statement& statement, Proxy& proxy, File& file);
 [[nodiscard]] std::vector<model::Check> checks_of(const Server& server, const Proxy& backend, const Scope& scope);
+
+// databases.cpp
+// Returns the backend with the check that lvsd has for its database, if it has one.
+[[nodiscard]] Proxy with_database_check(Proxy backend, const File& file, const Scope& scope);
+// Gives a TCP service `select = "one"` if such a backend uses one server at a time. `out` has its servers already.
+void settle_select(const Proxy& backend, const Scope& scope, model::VirtualService& out);
+
+// redis.cpp
+void translate_redis(Proxy& backend, const File& file, const Scope& scope);
 
 // acl.cpp
 // Reads "if ..." or "unless ..." from word `at` on. Without more words the condition always holds.

@@ -108,6 +108,10 @@ public:
         if (word == "bind") return read_bind(line, proxy_, file_);
         if (is_among(word, "server default-server server-template")) return read_server(line, proxy_, file_);
         if (word == "acl") return take_from(line, 0);  // a rule that uses it reports its faults
+        if (word == "use-server") return proxy_.server_rules.push_back(&line);
+        if (word == "stick" && line.peek() == "on" && is_among(line.peek(2), "dst dst_port int(1)") && line.size() == 3)
+            proxy_.sticks_to_address = &line;
+        if (word == "balance") proxy_.balances_first = line.peek() == "first" ? &line : nullptr;
         if (read_rule(line, proxy_, file_) || read_check(line, proxy_, file_)) return;
         if (is_among(word, kOfLogs) || is_among(word, kOfProcess)) return read_global(line, file_);
         if (is_among(word, kOfConnections) || (word == "no" && line.peek() == "log")) return drop_tuning(line);
@@ -333,6 +337,7 @@ void read_proxy(std::span<const Statement> lines, std::map<std::string, Proxy>& 
     if (head.peek(2) == "from" && proxy.head == nullptr)
         file.scope.unsafe(head.place, fmt::format("this file lacks the defaults `{}`", head.peek(3)));
     proxy.acls.clear();  // the ACLs of `defaults` count only there
+    proxy.single_steps.clear();
     proxy.head = &head;
     head.take(0);
     proxy.name = head.take(1);

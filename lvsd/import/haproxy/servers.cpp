@@ -195,6 +195,8 @@ bool read_server_value(const std::string& word, const std::string& value, Server
         out.check.address = IpAddress::parse(value);
     } else if (word == "on-marked-down" && value == "shutdown-sessions") {
         out.closes_sessions = true;
+    } else if (word == "on-marked-up" && value == "shutdown-backup-sessions") {
+        out.closes_backup_sessions = true;
     } else if (word == "resolvers") {
         out.server.resolve = model::Resolve::follow;
     } else if (word == "slowstart" && time) {
@@ -305,18 +307,17 @@ void read_check_step(const Statement& line, Proxy& proxy) {
     }
 }
 
-// lvsd sends one text and expects one. The usual dialogue with Redis becomes a check of that kind.
-void read_dialogue(Params& params, const std::vector<const Statement*>& steps, model::Check& out, const Scope& scope) {
-    const auto has = [&steps](std::string_view text) {
-        return std::ranges::any_of(steps, [text](const Statement* each) { return each->text().contains(text); });
-    };
-    if ((has("PING") || has("role:")) && !has("AUTH")) {
-        out.kind = "redis";
-        params.clear();
-        if (has("role:master") || has("role:slave"))
-            params["role"] = std::string(has("role:master") ? "primary" : "replica");
-        return;
-    }
+// `step` names the kind of the line.
+void warn_if_repeated(const Statement& line, const std::string& step, Proxy& proxy, const Scope& scope) {
+    if (!proxy.single_steps.insert(step).second)
+        scope.warn(line.place,
+                   fmt::format("a check of lvsd has only one `{}`, so this one replaces the earlier one; add "
+                               "another check for that",
+                               step));
+}
+
+// lvsd sends one text and expects one.
+void read_dialogue(Params& params, const std::vector<const Statement*>& steps, const Scope& scope) {
     for (const auto* step : steps) {
         const bool sends = step->peek() == "send" && !params.contains("expect") && step->size() == 3;
         const bool expects = step->peek(2) == "string" && !params.contains("expect") && step->size() == 4;
@@ -437,8 +438,10 @@ bool read_check(const Statement& line, Proxy& proxy, File& file) {
         line.take(2);
     } else if (word == "http-check" && name == "expect") {
         if (!read_expectation(line, proxy.check_steps)) return false;
+        warn_if_repeated(line, "expect " + line.peek(2), proxy, file.scope);
     } else if ((word == "http-check" && name == "send") || (word.ends_with("p-check") && name == "connect")) {
         read_check_step(line, proxy);
+        warn_if_repeated(line, name, proxy, file.scope);
     } else if (word == "tcp-check" && is_among(name, "send expect")) {
         proxy.dialogue.push_back(&line);
         take_from(line, 2);
@@ -459,7 +462,7 @@ std::vector<model::Check> checks_of(const Server& server, const Proxy& backend, 
         check.kind = backend.check.kind;
         check.params = check.kind == "http" ? backend.check_steps : Params();
         check.params.insert(backend.check.params.begin(), backend.check.params.end());
-        if (check.kind == "tcp") read_dialogue(check.params, backend.dialogue, check, scope);
+        if (check.kind == "tcp") read_dialogue(check.params, backend.dialogue, scope);
         const auto timeout = backend.timeouts.find("check");
         check.timeout = std::clamp<Duration>(timeout != backend.timeouts.end() ? timeout->second : check.interval,
                                              std::chrono::milliseconds(1), std::chrono::hours(1));

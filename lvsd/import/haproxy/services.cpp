@@ -149,7 +149,9 @@ private:
         if (backend.hash_by != "client") warn(backend, "without HTTP, lvsd hashes the address of the client");
         if (!bind_.alpn.empty()) warn(frontend_, "without HTTP, lvsd offers no protocol by ALPN");
         if (std::ranges::any_of(backend.servers, &Server::closes_sessions)) out_.on_failure = model::OnFailure::remove;
-        static_cast<void>(add_servers(backend));
+        const auto checked = with_database_check(backend, file_, scope_);
+        static_cast<void>(add_servers(checked));
+        settle_select(checked, scope_, out_);
     }
 
     void make_passed(std::vector<Outcome>& outcomes) {
@@ -268,7 +270,7 @@ private:
                 route.name = fmt::format("{}-{}", Draft::valid_name(backend->name), number);
             pool.group = group_of(*backend);
             pool.scheduler = backend->scheduler;
-            pool.servers = add_servers(*backend);
+            pool.servers = add_servers(with_database_check(*backend, file_, scope_));
         }
         add_route(out_, {std::move(route), std::move(pool)});
     }
@@ -352,7 +354,10 @@ private:
                 unsafe(*backend, "the rules of `tcp-request` in a backend are left out");
             for (const auto& server : backend->servers) {
                 protocols.insert(server.proxy_protocol);
+                if (out_.select == model::Select::one) continue;
                 out_.slow_start = std::max(out_.slow_start, server.slow_start);
+                if (server.closes_backup_sessions)
+                    scope_.warn(server.source->place, "`on-marked-up` is left out: the sessions on a backup stay open");
                 if (server.closes_sessions && out_.runs_on(model::Planes::layer7))
                     scope_.note(server.source->place, "lvsd lets the requests on a failed server finish");
             }
