@@ -19,6 +19,12 @@ void count_standby(Verdict& verdict, bool is_first, HealthCounter& standby) {
     verdict.finding.condition = ServerCondition::unfit;
 }
 
+// MySQL can restart within `fall` runs, and then takes writes outside its replication group.
+bool has_left_group(const Finding& finding) {
+    return finding.role == ReportedRole::not_primary &&
+           (finding.condition == ServerCondition::outside_group || finding.condition == ServerCondition::gone);
+}
+
 }  // namespace
 
 HealthCounter::HealthCounter(std::uint32_t rise, std::uint32_t fall, Health initial)
@@ -82,6 +88,7 @@ void Assessment::count(Verdict& verdict) {
     const bool passed = verdict.outcome == Outcome::ok;
     count_standby(verdict, health_.state() == Health::unknown, standby_);
     health_.on_result(passed);
+    if (has_left_group(verdict.finding)) health_.reset(Health::down);
     // The weight that the server asked for stays until the server asks for another or is down.
     if (!passed && health_.state() != Health::down) {
         verdict.weight_percent = last_.weight_percent;

@@ -78,6 +78,7 @@ public:
 
     Login login;
     bool stays_connected = true;
+    ReportedRole role_if_gone = ReportedRole::unknown;  // a member that stops has left its replication group
 
 protected:
     [[nodiscard]] virtual Answer<Verdict> ask_role(Connection& connection) const = 0;

@@ -25,7 +25,8 @@ struct FakeConnection final : Connection {
 };
 
 struct FakeServer {
-    explicit FakeServer(const char* kind) : plan(*make_plan(kind, {{"role", std::string("primary")}})) {}
+    explicit FakeServer(const char* kind, const Params& params = {{"role", std::string("primary")}})
+        : plan(*make_plan(kind, params)) {}
     Finding at(Duration time) { return session.run(Time(time)).finding; }
     Answer<ConnectionPtr> log_in() {
         ++logins;
@@ -75,6 +76,23 @@ TEST(Sql, AMemberOfAGroupIsOnlineInAMajority) {
     EXPECT_EQ(server.at(2s), outside);
     members.clear();
     EXPECT_EQ(server.at(3s), outside);
+}
+
+TEST(Sql, AMemberThatLeavesItsGroupDoesNotWaitForFall) {
+    const auto after_one_run = [](bool is_member, const std::optional<Failure>& refusal) {
+        FakeServer server("mysql", {{"group_replication", is_member}});
+        server.tables["VARIABLES"] = {{"read_only", "OFF"}};
+        server.tables["group_members"] = {{"1", "OFFLINE", ""}};
+        server.refusal = refusal;
+        Assessment assessment(CheckSpec{}, Transport::tcp);
+        assessment.on_verdict(Verdict::good(""));
+        assessment.on_verdict(server.session.run(Time(0s)));
+        return assessment.health().state();
+    };
+    const Failure refused{Failure::Kind::unreachable, "refused"};
+    EXPECT_EQ(after_one_run(true, std::nullopt), Health::down);
+    EXPECT_EQ(after_one_run(true, refused), Health::down);
+    EXPECT_EQ(after_one_run(false, refused), Health::up);
 }
 
 }  // namespace
