@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""`tests/lab bench databases`: real database clusters fail and change their primary, while clients write numbered rows.
+
+All balancers stand before the same cluster at the same time, each with four sessions. lvsd has the checks of the guides.
+
+    _databases_site.py      the network and the balancers
+    _databases_clients.py   the sessions, and the figures of a row
+    _databases_stories.py   the clusters, HAProxy's settings and the events
+
+Debian has neither MySQL nor kube-apiserver. They come from conda-forge if micromamba is installed; otherwise their rows are left out.
+LVSD_BENCH_ONLY=REGEX chooses among the stories: postgres, patroni, sentinel, galera, group_replication and kubernetes.
+"""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+from labkit import packages
+from labkit.paths import CACHE, TESTS
+
+HELP = "lost writes and cut sessions before Patroni, Sentinel, Galera and Group Replication, beside HAProxy"
+FROM_CONDA = {"group_replication": ("mysql-server=9.6", "mysqld"), "kubernetes": ("kubernetes-server=1.34", "kube-apiserver")}
+
+
+def from_conda(package: str, name: str) -> Path | None:
+    prefix = CACHE / "conda" / package.replace("=", "-")
+    program = prefix / "bin" / name
+    if not program.exists() and shutil.which("micromamba"):
+        subprocess.run(["micromamba", "create", "-q", "-y", "-p", prefix, "-c", "conda-forge", package], stdout=sys.stderr)
+    return program if program.exists() else None
+
+
+def run(ctx) -> list[dict]:
+    packages.ensure("servers", "databases")
+    sys.path += [str(TESTS / "bench"), str(TESTS / "netns")]
+    from _databases_site import open_site  # they need the packages
+    from _databases_stories import STORIES
+
+    ctx.vm(["true"], "--ipvs", "bundled")  # later machines start in a namespace, where the lab can download nothing
+    rows = []
+    for story in STORIES:
+        name = story.__name__
+        if not re.search(os.environ.get("LVSD_BENCH_ONLY", ""), name):
+            continue
+        programs = [from_conda(*FROM_CONDA[name])] if name in FROM_CONDA else []
+        if None in programs:
+            ctx.say(f"{name} is left out: it needs micromamba, and {FROM_CONDA[name][0]} of conda-forge")
+            continue
+        with open_site() as site:
+            story(site, *programs)
+            rows += [{"cluster": name, **row} for row in site.rows]
+    return rows
