@@ -240,8 +240,8 @@ struct Notify {
         "start",        "stop",          "reload",           "reload-refused", "vrrp-state",
         "vrrp-problem", "service-state", "server-state",     "worker-lost",    "worker-ready",
         "ipvs-failed",  "ipvs-drift",    "override-changed", "service-quorum", "service-panic",
-        "peer-state",   "two-masters",   "peer-config"};  // see etc/messages.md
-    std::string user = "lvsd-notify";                     // nobody if absent
+        "peer-state",   "two-masters",   "peer-config",      "alert"};  // see etc/messages.md
+    std::string user = "lvsd-notify";                                   // nobody if absent
     Duration timeout = std::chrono::seconds(10);
     friend bool operator==(const Notify&, const Notify&) = default;
 };

@@ -25,7 +25,7 @@ restart_lease = "10s"
 proxy_restart_lease = "2.5s"
 
 [notify]
-events = ["start", "stop", "reload", "reload-refused", "vrrp-state", "vrrp-problem", "service-state", "server-state", "worker-lost", "worker-ready", "ipvs-failed", "ipvs-drift", "override-changed", "service-quorum", "service-panic", "peer-state", "two-masters", "peer-config"]
+events = ["start", "stop", "reload", "reload-refused", "vrrp-state", "vrrp-problem", "service-state", "server-state", "worker-lost", "worker-ready", "ipvs-failed", "ipvs-drift", "override-changed", "service-quorum", "service-panic", "peer-state", "two-masters", "peer-config", "alert"]
 user = "lvsd-notify"
 timeout = "10s"
 
