@@ -11,8 +11,13 @@ namespace {
 constexpr Duration kLongestSharing = std::chrono::minutes(1);  // a member that hangs does not stop the rotation
 constexpr Duration kRotationDelay = std::chrono::minutes(5);   // for all directors but one
 
-std::vector<cluster::Item<TicketKey>> newest_first(const cluster::ReplicatedSet& set) {
+bool has_expired(Time now, const cluster::Item<TicketKey>& key) {
+    return now - key.added >= TicketKeys::kLife;
+}
+
+std::vector<cluster::Item<TicketKey>> newest_first(Time now, const cluster::ReplicatedSet& set) {
     auto out = set.all<TicketKey>();
+    std::erase_if(out, [now](const auto& key) { return has_expired(now, key); });
     std::ranges::stable_sort(out, std::greater(), [](const auto& key) { return key.value.rank; });
     return out;
 }
@@ -26,8 +31,9 @@ std::string TicketKeys::next_secret() {
 }
 
 void TicketKeys::update(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts, bool is_needed) {
-    set.erase_if<TicketKey>([now](const auto& key) { return now - key.added >= kLife; });
-    auto keys = newest_first(set);
+    // After a boot the ages come from the wall clock, until a member has corrected them.
+    if (facts.is_settled) set.erase_if<TicketKey>([now](const auto& key) { return has_expired(now, key); });
+    auto keys = newest_first(now, set);
     std::map<cluster::ItemId, Time> shared;
     for (const auto& key : keys)
         shared[key.id] = facts.is_shared ? now : shared_.try_emplace(key.id, now + kLongestSharing).first->second;
@@ -46,7 +52,7 @@ void TicketKeys::update(Time now, cluster::ReplicatedSet& set, const TlsFacts& f
         if (key.value.revokes && is_shared(key))
             set.erase_if<TicketKey>([&key](const auto& each) { return each.value.rank < key.value.rank; });
 
-    keys = newest_first(set);
+    keys = newest_first(now, set);
     std::ranges::stable_partition(keys, is_shared);
     secrets_.clear();
     for (auto& key : keys)

@@ -355,6 +355,20 @@ TEST_F(Pair, ATicketKeyEncryptsOnlyWhenSharedAndIsErasedLater) {
     EXPECT_THAT(b_.tls.ticket_secrets(), testing::Not(testing::Contains(first)));
 }
 
+TEST(TicketKeys, AreNotErasedByTheWallClockBeforeTheMembersHaveSentTheirAges) {
+    cluster::ReplicatedSet set(1);
+    TicketKeys keys("seed");
+    const Time made{}, later = made + TicketKeys::kLife;
+    keys.update(made, set, {}, true);
+    const auto first = keys.secrets().at(0);
+    set.mark_as_estimated();
+    keys.update(later, set, {.is_settled = false}, true);
+    EXPECT_EQ(set.all<TicketKey>().size(), 2U);
+    EXPECT_THAT(keys.secrets(), ElementsAre(testing::Ne(first)));
+    keys.update(later, set, {}, true);
+    EXPECT_EQ(set.all<TicketKey>().size(), 1U);
+}
+
 TEST_F(Pair, ANewClusterKeyRevokesTheTicketKeys) {
     settle();
     const auto first = a_.tls.ticket_secrets().at(0);
