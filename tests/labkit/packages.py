@@ -58,12 +58,12 @@ GROUPS = {
         "cpio", "ipvsadm", "keepalived", "nginx-light", "tcpdump", "dbus", "iputils-arping", "frr", "bird2", "unbound",
         "haproxy", "python3-aiosmtpd", "python3-grpcio", "systemd", "prometheus", "mandoc", "zsh", "fish", "pre-commit",
         "libglib2.0-bin", "python3-dbus", "polkitd", "conntrack", "nghttp2-client", "exabgp", "wrk", "python3-websockets",
-        "certbot", "pebble", "psmisc", "apache2-bin", "nodejs", "etcd-server", "etcd-client",
+        "certbot", "pebble", "psmisc", "apache2-bin", "nodejs", "etcd-server", "etcd-client", "acl",
     ),
     "servers": (  # only for the full and the long tests
         "openssh-server", "mariadb-server", "postgresql", "redis-server", "memcached", "slapd", "mosquitto", "dovecot-imapd",
         "dovecot-pop3d", "vsftpd", "galera-4", "lftp", "tnftp", "sip-tester", "uacme", "gunicorn", "bind9-dnsutils",
-        "tinyproxy-bin", "patroni", "python3-etcd", "etcd-server",
+        "tinyproxy-bin", "patroni", "python3-etcd",
     ),
     "databases": ("haproxy", "mariadb-backup", "python3-psycopg2", "python3-pymysql", "python3-cryptography", "socat"),  # bench/databases.py
     "proftpd": ("proftpd-core",),  # it conflicts with vsftpd

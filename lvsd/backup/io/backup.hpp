@@ -72,8 +72,6 @@ using Matching = std::function<std::vector<std::string>(const std::string& patte
 [[nodiscard]] Result<Summary> restore(const Request& request);
 
 // staged_files.cpp
-[[nodiscard]] bool is_restricted(const std::string& path);  // its mode or a folder denies other users
-
 // New files under hidden names beside their places. Without commit() it removes them, and the folders that it has made.
 class StagedFiles {
 public:

@@ -4,7 +4,6 @@
 #include <fmt/core.h>
 #include <grp.h>
 #include <pwd.h>
-#include <sys/stat.h>
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -13,6 +12,7 @@
 #include "checkers/checkers.hpp"
 #include "lvsd/backup/io/backup.hpp"
 #include "lvsd/cluster/io/bundle_files.hpp"
+#include "lvsd/cluster/io/file_owner.hpp"
 #include "lvsd/cluster/io/store_files.hpp"
 #include "lvsd/director/handoff.hpp"
 #include "lvsd/director/tls/certificates.hpp"
@@ -50,13 +50,17 @@ std::vector<std::string> plain_files_matching(const std::string& pattern) {
     return out;
 }
 
-Entry entry_like(const std::string& path, std::string text) {
-    struct stat about {};
-    if (::stat(path.c_str(), &about) != 0) return {std::move(text)};
-    const auto* user = ::getpwuid(about.st_uid);
-    const auto* group = ::getgrgid(about.st_gid);
-    return {std::move(text), about.st_mode & 0777U, user != nullptr ? user->pw_name : std::to_string(about.st_uid),
-            group != nullptr ? group->gr_name : std::to_string(about.st_gid), S_ISDIR(about.st_mode)};
+Entry entry_like(const std::string& path, std::string text, Summary& summary) {
+    auto about = cluster::permissions_of(path);
+    if (!about) return {std::move(text)};
+    if (!about->acl.empty()) {
+        about->mode = cluster::without_group_rights(about->mode);
+        summary.notes.push_back(path + " has an ACL, which the archive lacks. Set it again after a restore.");
+    }
+    const auto* user = ::getpwuid(about->owner);
+    const auto* group = ::getgrgid(about->group);
+    return {std::move(text), about->mode, user != nullptr ? user->pw_name : std::to_string(about->owner),
+            group != nullptr ? group->gr_name : std::to_string(about->group), std::filesystem::is_directory(path)};
 }
 
 // A running lvsd may remove a blob after we have read the index.
@@ -127,11 +131,12 @@ Result<void> add_files(const config::Loaded& loaded, Entries& out, Summary& summ
         const auto source = std::ranges::find(sources.files, path, &config::Sources::File::path);
         const auto text = source != sources.files.end() ? Result<std::string>(source->text) : read_file(path);
         if (!text) return std::unexpected(text.error());
-        out[name_of_file(path)] = entry_like(path, *text);
+        out[name_of_file(path)] = entry_like(path, *text, summary);
         summary.files.push_back(path);
         auto folder = std::filesystem::path(path).lexically_normal().parent_path();
         for (; folder.has_relative_path(); folder = folder.parent_path())
-            if (std::filesystem::exists(folder)) out.emplace(name_of_file(folder), entry_like(folder, ""));
+            if (std::filesystem::exists(folder) && !out.contains(name_of_file(folder)))
+                out[name_of_file(folder)] = entry_like(folder, "", summary);
     }
     for (const auto& [pattern, matches] : sources.patterns)
         std::ranges::copy(plain_files_matching(pattern), std::inserter(paths, paths.end()));
@@ -149,7 +154,7 @@ Result<void> add_files(const config::Loaded& loaded, Entries& out, Summary& summ
 std::string manifest_of(const Request& request, const Summary& summary) {
     boost::json::array files;
     for (const auto& path : summary.files)
-        files.push_back(boost::json::object{{"path", path}, {"restricted", is_restricted(path)}});
+        files.push_back(boost::json::object{{"path", path}, {"restricted", cluster::is_restricted(path)}});
     return serialize(boost::json::object{{"format", kFormat},
                                          {"version", LVSD_VERSION},
                                          {"director", summary.director},

@@ -11,6 +11,7 @@
 #include <ranges>
 
 #include "lvsd/backup/io/backup.hpp"
+#include "lvsd/cluster/io/file_owner.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::backup {
@@ -41,7 +42,7 @@ unsigned StagedFiles::set_owner(int fd, const std::string& path, const Entry& en
     const auto group_id = group != nullptr ? group->gr_gid : numeric_id(entry.group);
     if (::fchown(fd, user_id, group_id) == 0 && user_id != kUnchanged && group_id != kUnchanged) return entry.mode;
     notes_.push_back(fmt::format("{} cannot get its owner {}:{} on this machine.", path, entry.user, entry.group));
-    return (entry.mode & S_IROTH) != 0 ? entry.mode & 0755U : entry.mode & 0700U;
+    return cluster::without_group_rights(entry.mode);
 }
 
 Result<void> StagedFiles::make_folder(const std::string& path, unsigned mode) {
@@ -71,7 +72,7 @@ Result<void> StagedFiles::add(const std::string& path, const Entry& entry, bool 
         rest.remove_prefix(static_cast<std::size_t>(size));
     }
     auto mode = set_owner(file.get(), path, entry);
-    if (is_secret && (mode & S_IROTH) != 0 && !is_restricted(folder)) mode &= 0700U;
+    if (is_secret && (mode & S_IROTH) != 0 && !cluster::is_restricted(folder)) mode &= 0700U;
     if (::fchmod(file.get(), mode) != 0 || ::fsync(file.get()) != 0) return fail_errno(errno, "cannot write " + path);
     return {};
 }
@@ -87,17 +88,6 @@ Result<void> StagedFiles::commit() {
     files_.clear();
     folders_.clear();
     return {};
-}
-
-bool is_restricted(const std::string& path) {
-    namespace fs = std::filesystem;
-    std::error_code error;
-    for (auto part = fs::canonical(path, error); part.has_relative_path(); part = part.parent_path()) {
-        const auto status = fs::status(part, error);
-        const auto needed = fs::is_directory(status) ? fs::perms::others_exec : fs::perms::others_read;
-        if ((status.permissions() & needed) == fs::perms::none) return true;
-    }
-    return false;
 }
 
 }  // namespace lvs::backup

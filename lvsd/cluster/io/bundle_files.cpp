@@ -25,17 +25,6 @@ std::string path_in(const std::string& main, const std::string& name) {
     return name.empty() ? main : name.starts_with('/') ? name : folder_of(main) + name;
 }
 
-// The file exists, and its mode or that of a folder above it denies other users.
-bool is_restricted(const fs::path& file) {
-    std::error_code error;
-    auto path = fs::canonical(file, error);
-    for (auto needed = fs::perms::others_read; path.has_relative_path(); needed = fs::perms::others_exec) {
-        if ((fs::status(path, error).permissions() & needed) == fs::perms::none) return true;
-        path = path.parent_path();
-    }
-    return false;
-}
-
 struct FileChange {
     std::string path;
     const Bundle::File* next = nullptr;  // null: the file must go
@@ -77,7 +66,7 @@ public:
             ::rmdir(folder.c_str());  // fails if it has got a file
     }
 
-    // A file keeps its owner and mode, and a symbolic link stays. A new file gets those of `main`. A secret is only
+    // A file keeps its permissions, and a symbolic link stays. A new file gets those of `main`. A secret is only
     // for the owner, unless it replaces a restricted file.
     Result<void> add(const FileChange& change, const std::string& main, bool is_secret = false) {
         std::error_code ignored;
@@ -89,12 +78,10 @@ public:
         if (auto written = write_file_atomically(hidden, change.next != nullptr ? change.next->text : "", 0600);
             !written)
             return fail_errno(written.error().code.value(), "write " + change.path);
-        if (is_secret && !is_restricted(place)) return {};
-        struct stat model {};
-        const bool has_model =
-            ::stat(place.c_str(), &model) == 0 ||
-            (change.next != nullptr && !change.next->is_private && ::stat(main.c_str(), &model) == 0);
-        if (has_model && change.next != nullptr) copy_owner_and_mode(model, hidden, change.next->text);
+        if (change.next == nullptr || (is_secret && !is_restricted(place))) return {};
+        auto model = permissions_of(place);
+        if (!model && !change.next->is_private) model = permissions_of(main);
+        if (model) copy_permissions(*model, hidden, change.next->text);
         return {};
     }
 

@@ -2,8 +2,10 @@
 #include "lvsd/cluster/io/file_owner.hpp"
 
 #include <fcntl.h>
+#include <linux/limits.h>
 #include <sys/fsuid.h>
 #include <sys/prctl.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <cstdio>
@@ -14,14 +16,22 @@
 namespace lvs::cluster {
 namespace {
 
+constexpr const char* kAcl = "system.posix_acl_access";
+
+// An ACL includes the mode.
+bool copy_mode_and_acl(const Permissions& model, const Fd& file) {
+    if (!model.acl.empty()) return ::fsetxattr(file.get(), kAcl, model.acl.data(), model.acl.size(), 0) == 0;
+    ::fremovexattr(file.get(), kAcl);  // it may have inherited one from its folder
+    return ::fchmod(file.get(), model.mode) == 0;
+}
+
 // Only this thread takes the other identity. The kernel then forbids core dumps of the process, which is undone here.
-Fd create_as_owner(const struct stat& model, int folder, const char* name) {
+Fd create_as_owner(const Permissions& model, int folder, const char* name) {
     const int was_dumpable = ::prctl(PR_GET_DUMPABLE);
-    ::setfsgid(model.st_gid);
-    ::setfsuid(model.st_uid);
+    ::setfsgid(model.group);
+    ::setfsuid(model.owner);
     Fd file(::openat(folder, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
-    const bool is_done =
-        ::fchown(file.get(), model.st_uid, model.st_gid) == 0 && ::fchmod(file.get(), model.st_mode & 0777U) == 0;
+    const bool is_done = ::fchown(file.get(), model.owner, model.group) == 0 && copy_mode_and_acl(model, file);
     ::setfsuid(::geteuid());
     ::setfsgid(::getegid());
     ::prctl(PR_SET_DUMPABLE, was_dumpable);
@@ -30,7 +40,7 @@ Fd create_as_owner(const struct stat& model, int folder, const char* name) {
 }
 
 // The systemd unit has no CAP_CHOWN, so the owner must create the file. It gets a folder for that, inside a private one.
-bool replace_as_owner(const struct stat& model, const std::string& path, std::string_view text) {
+bool replace_as_owner(const Permissions& model, const std::string& path, std::string_view text) {
     const auto outer = path + ".d", inner = outer + "/.open";
     std::error_code ignored;
     std::filesystem::remove_all(outer, ignored);  // after a crash
@@ -48,10 +58,36 @@ bool replace_as_owner(const struct stat& model, const std::string& path, std::st
 
 }  // namespace
 
-void copy_owner_and_mode(const struct stat& model, const std::string& path, std::string_view text) {
-    const bool has_group = ::chown(path.c_str(), static_cast<uid_t>(-1), model.st_gid) == 0;
-    ::chmod(path.c_str(), model.st_mode & (has_group || (model.st_mode & S_IROTH) != 0 ? 0777U : 0700U));
-    if (::chown(path.c_str(), model.st_uid, model.st_gid) != 0) (void)replace_as_owner(model, path, text);
+std::optional<Permissions> permissions_of(const std::string& path) {
+    struct stat about {};
+    if (::stat(path.c_str(), &about) != 0) return std::nullopt;
+    std::string acl(XATTR_SIZE_MAX, '\0');
+    const auto size = ::getxattr(path.c_str(), kAcl, acl.data(), acl.size());
+    acl.resize(size < 0 ? 0 : static_cast<std::size_t>(size));
+    return Permissions{about.st_uid, about.st_gid, about.st_mode & 0777U, acl};
+}
+
+mode_t without_group_rights(mode_t mode) {
+    const mode_t as_others = (mode & 0007U) << 3U;
+    return mode & (0707U | as_others);
+}
+
+bool is_restricted(const std::string& path) {
+    namespace fs = std::filesystem;
+    std::error_code error;
+    for (auto part = fs::canonical(path, error); part.has_relative_path(); part = part.parent_path()) {
+        const auto status = fs::status(part, error);
+        const auto needed = fs::is_directory(status) ? fs::perms::others_exec : fs::perms::others_read;
+        if ((status.permissions() & needed) == fs::perms::none) return true;
+    }
+    return false;
+}
+
+void copy_permissions(const Permissions& model, const std::string& path, std::string_view text) {
+    const Fd file(::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
+    const bool has_group = ::fchown(file.get(), static_cast<uid_t>(-1), model.group) == 0;
+    if (!has_group || !copy_mode_and_acl(model, file)) ::fchmod(file.get(), without_group_rights(model.mode));
+    if (::fchown(file.get(), model.owner, model.group) != 0) (void)replace_as_owner(model, path, text);
 }
 
 }  // namespace lvs::cluster

@@ -83,6 +83,15 @@ def test_all_named_files_come_back_with_owner_and_mode(disk, tmp_path):
     assert {"main.toml", "conf.d/café.toml", "state/cluster/index"} <= set(tree(tmp_path / "other"))
 
 
+def test_the_mask_of_an_acl_does_not_become_a_right_of_the_group(disk):
+    key = disk.root / "tls/a.key"
+    subprocess.run(["setfacl", "--set", "u::rw,u:1001:rw,g::-,o::-", key], check=True)
+    assert "has an ACL" in disk.lvsctl("backup", "--config", disk.root / "etc/lvsd.toml", "--state-dir", disk.root / "state")
+    shutil.rmtree(disk.root)
+    disk.lvsctl("restore")
+    assert key.stat().st_mode & 0o777 == 0o600
+
+
 def test_other_files_need_force_and_leave_copies(disk):
     (disk.root / "etc/conf.d/new.toml").write_text("# new")
     (disk.root / "tls/a.key").write_text("renewed")

@@ -162,6 +162,22 @@ def test_a_clock_that_is_ahead_ends_no_override(rig):
     assert second.status()["taken_us"] > first.status()["taken_us"] + 3600 * 10**6
 
 
+@pytest.mark.parametrize("owner", [0, 1000])
+def test_a_file_neither_loses_nor_inherits_an_acl(rig, owner):
+    node = rig.cluster["d1"]
+    alone = Member(node, config()).start()
+    start_under(alone, "setpriv", "--bounding-set", "-chown,-fowner")
+    alone.accept(config(2))
+    os.chown(alone.config, owner, owner)
+    node.run(["setfacl", "--default", "--modify", "user:1002:rwx", alone.config.parent])
+    for weight, acl in enumerate(["u::rw,u:1001:rw,g::-,o::-", "u::rw,g::r,o::-"], 1):
+        node.run(["setfacl", "--set", acl, alone.config])
+        before = node.run(["getfacl", alone.config]).stdout
+        alone.lvsctl("rollback")
+        assert alone.config.read_text() == config(weight)
+        assert node.run(["getfacl", alone.config]).stdout == before
+
+
 def test_a_file_keeps_its_owner_and_mode_with_the_capabilities_of_the_unit(rig):
     alone = Member(rig.cluster["d1"], config()).start()
     start_under(alone, "setpriv", "--bounding-set", "-chown,-fowner")
