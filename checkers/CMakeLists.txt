@@ -11,7 +11,7 @@ lvs_library(lvs_checkers health.cpp schedule.cpp reason.cpp probe.cpp kinds.cpp 
     kinds/udp.cpp kinds/icmp.cpp kinds/icmp_message.cpp kinds/dns.cpp kinds/dns_message.cpp kinds/smtp.cpp
     kinds/dialog.cpp kinds/dialog_messages.cpp kinds/dialog_kinds.cpp kinds/agent.cpp kinds/agent_reply.cpp kinds/script.cpp kinds/file.cpp
     kinds/database.cpp kinds/redis.cpp kinds/sentinel.cpp http/patroni.cpp sql/sql.cpp sql/mysql.cpp sql/postgres.cpp sql/session.cpp
-    tls/tls.cpp tls/tls_context.cpp tls/tls_sessions.cpp tls/tls_kinds.cpp tls/digests.cpp
+    sql/login_filter.cpp tls/tls.cpp tls/tls_context.cpp tls/tls_sessions.cpp tls/tls_kinds.cpp tls/digests.cpp
     wire.cpp wire_spec.cpp)
 target_link_libraries(lvs_checkers PUBLIC lvs_model lvs_regex lvs_runner PRIVATE Boost::json OpenSSL::SSL
     PkgConfig::NGHTTP2 resolv)
@@ -25,6 +25,8 @@ target_link_libraries(lvs_checkers_client PUBLIC lvs_checkers lvs_runner_client)
 add_executable(lvsd-checker io/worker_main.cpp)
 target_link_libraries(lvsd-checker PRIVATE lvs_checkers_io lvs_sandbox)
 
-add_executable(lvsd-dbchecker sql/io/main.cpp sql/io/line.cpp sql/io/libpq.cpp sql/io/libmariadb.cpp sql/io/threaded_check.cpp)
+lvs_apart(sql/io/read_hook.cpp)  # sys/socket.h may define recv() inline
+add_executable(lvsd-dbchecker sql/io/main.cpp sql/io/line.cpp sql/io/libpq.cpp sql/io/libmariadb.cpp sql/io/threaded_check.cpp
+    sql/io/caching_sha2.cpp sql/io/read_hook.cpp)
 target_link_libraries(lvsd-dbchecker PRIVATE lvs_checkers_io lvs_sandbox PkgConfig::SQL_CLIENTS OpenSSL::SSL)
 install(TARGETS lvsd-checker lvsd-dbchecker DESTINATION ${LVSD_LIBEXECDIR})

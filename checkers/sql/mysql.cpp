@@ -42,7 +42,7 @@ constexpr std::array kMysqlKeys{
             .example = "true"},
     KeySpec{.key = "get_server_public_key",
             .type = ValueType::boolean,
-            .doc = "Has no effect: MariaDB Connector/C always asks for the key when it needs one. `false` is an error.",
+            .doc = "`true` has the effect of `reveal_password = true`.",
             .example = "true"}};
 constexpr std::array kMysqlServers{ServerNote{
     "MariaDB",
@@ -211,10 +211,6 @@ Result<PlanPtr> make_mysql(const Params& params) {
                             "does not apply to Galera; remove it");
     if (valid) valid = plan->read(params, "lvsd", "");
     if (!valid) return std::unexpected(valid.error());
-    if (!value_or<bool>(params, "get_server_public_key", true))
-        return fail(std::errc::invalid_argument,
-                    "get_server_public_key cannot be false with MariaDB Connector/C; remove it, and protect the "
-                    "password with tls = true");
     return plan;
 }
 

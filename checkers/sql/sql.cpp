@@ -35,10 +35,15 @@ constexpr std::array kCommonKeys{
                    "run logs in and out.",
             .example = "false",
             .otherwise = "true"},
+    KeySpec{.key = "reveal_password",
+            .type = ValueType::boolean,
+            .doc = "Whether a server that asks for the password itself gets it. PAM and LDAP need that, and MySQL does "
+                   "after each start. Without verified TLS, any host that answers can then read the password.",
+            .example = "true",
+            .otherwise = "true only with verified TLS"},
     KeySpec{.key = "tls",
             .type = ValueType::boolean,
-            .doc = "With `true`, the check demands TLS and verifies the certificate. Without that, any host that "
-                   "answers can ask for the password. With `false`, it never uses TLS.",
+            .doc = "With `true`, the check demands TLS and verifies the certificate. With `false`, it never uses TLS.",
             .example = "true",
             .otherwise = "TLS if the server offers it, without verification"},
     KeySpec{
@@ -102,7 +107,10 @@ Result<void> SqlPlan::read(const Params& params, std::string default_user, std::
     if (query_.contains('\0')) return fail(std::errc::invalid_argument, "query must not have a NUL byte");
     if (const auto* text = param<std::string>(params, "expect")) expect_ = *text;
     if (expect_ && query_.empty()) return fail(std::errc::invalid_argument, "expect needs query");
-    return read_tls(params, login);
+    if (auto valid = read_tls(params, login); !valid) return valid;
+    const bool is_trusted = login.tls == TlsMode::verified || value_or<bool>(params, "get_server_public_key", false);
+    login.hides_password = !login.account.password.empty() && !value_or<bool>(params, "reveal_password", is_trusted);
+    return {};
 }
 
 Answer<Verdict> SqlPlan::examine(Connection& connection, Duration timeout) const {
@@ -139,6 +147,8 @@ Verdict SqlPlan::verdict_of(const Failure& failure) const {
             if (!has_question()) return Verdict::good("answered, asks for a password");
             return Verdict::bad("asks for a password; add `password_file` to the check",
                                 ServerCondition::login_refused);
+        case Failure::Kind::declined:
+            return Verdict::bad(failure.text, ServerCondition::login_refused);
         case Failure::Kind::error:
             break;
     }

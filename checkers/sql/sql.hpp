@@ -26,12 +26,16 @@ struct Failure {
         lost,         // the connection has ended, or cannot be used any more
         broken_off,   // the library has ended the login, and the server holds that against this address
         no_password,  // the server asks for a password, and the check has none
+        declined,     // the check does not log in as the server demands
         error,        // the server has sent an error
     };
     Kind kind = Kind::lost;
     std::string text{};
     std::string code{};  // for `error`: PostgreSQL's SQLSTATE, or MySQL's number
 };
+inline constexpr const char* kPasswordIsWithheld =
+    "asks for the password itself; verify the server with `tls = true`, or set `reveal_password = true`";
+
 template <class T>
 using Answer = std::expected<T, Failure>;
 
@@ -61,6 +65,7 @@ struct Login {
     Account account;
     std::string database;
     TlsMode tls = TlsMode::if_offered;
+    bool hides_password = false;  // there is one, and the server may get only a proof of it
     std::string server_name;
     std::string ca, certificate, key;  // PEM, or empty
 };

@@ -4,7 +4,10 @@
 import json
 from pathlib import Path
 
+import pytest
+
 from _servers import own, prepare, write
+from labkit.paths import CACHE
 from labkit.waiting import wait_for
 
 AS_POSTGRES = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
@@ -100,6 +103,21 @@ def sentinels(nodes: list, primary) -> None:
 
 def mariadb(folder: Path, node, sql: str) -> str:
     return node.run(["mariadb", "--no-defaults", f"--socket={folder}/mysql-{node.name}/socket", "-Ne", sql]).stdout.strip()
+
+
+def mysql(folder: Path, node, *options: str):
+    """Returns the process, and a function that runs SQL. Debian has no MySQL, so this needs the one of the benchmark."""
+    program = CACHE / "conda/mysql-server-9.6/bin/mysqld"
+    if not program.exists():
+        pytest.skip("MySQL is missing; `tests/lab bench databases` fetches it")
+    data = folder / f"mysql-{node.name}"
+    common = [program, "--no-defaults", "--user=root", "--innodb-redo-log-capacity=8M", f"--datadir={data}"]
+    prepare([*common, "--initialize-insecure"])
+    hosts = write(folder / "hosts", "127.0.0.1 localhost\n10.77.0.2 d1\n")  # errors count only for names
+    process = node.start("mysql", ["unshare", "-m", "sh", "-c", f'mount --bind {hosts} /etc/hosts; exec "$@"', "sh", *common,
+                                   f"--socket={data}/socket", "--mysqlx=off", *options])
+    wait_for(lambda: mariadb(folder, node, "select 1"), 90, "MySQL answers", interval=0.3)
+    return process, lambda text: mariadb(folder, node, text)
 
 
 def galera(folder: Path, nodes: list, *options: str) -> None:

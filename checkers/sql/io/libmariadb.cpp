@@ -7,12 +7,16 @@
 
 #include <utility>
 
+#include "checkers/sql/io/caching_sha2.hpp"
 #include "checkers/sql/io/libraries.hpp"
 
 namespace lvs::checkers::sql {
 namespace {
 
 constexpr int kAuthenticationPlugin = 2;  // from mysql/client_plugin.h, which needs a header that Debian 12 lacks
+
+// These login methods send only a proof of the password; but see caching_sha2.hpp.
+constexpr const char* kHashingMethods = "mysql_native_password,client_ed25519,parsec,caching_sha2_password";
 
 using MyHandle = std::unique_ptr<MYSQL, Freer<mysql_close>>;
 
@@ -36,6 +40,7 @@ public:
         if (status == 0) return failure(Failure::Kind::local, mysql_error(handle_.get()));
         if (const auto connected = line_.connect(socket()); !connected) break_off(connected.error());
         finish(status, [&](int ready) { return mysql_real_connect_cont(&done, handle_.get(), ready); });
+        if (done == nullptr && was_asked_) return failure(Failure::Kind::declined, kPasswordIsWithheld);
         if (done == nullptr || broken_) return last_error(true);
         if (login.tls >= TlsMode::required && mysql_get_ssl_cipher(handle_.get()) == nullptr)
             return failure(Failure::Kind::lost, "the server does not offer TLS");
@@ -82,6 +87,9 @@ private:
         const auto set_text = [this](mysql_option option, const std::string& text) {
             return text.empty() || mysql_options(handle_.get(), option, text.c_str()) == 0;
         };
+        if (login.hides_password &&
+            !(set_text(MARIADB_OPT_RESTRICTED_AUTH, kHashingMethods) && withhold_password(*handle_, was_asked_)))
+            return false;
         constexpr std::size_t kStack = std::size_t{256} * 1024;
         const auto& source = line_.binding.source;
         return set(MYSQL_OPT_NONBLOCK, kStack) && set(MYSQL_OPT_LOCAL_INFILE, 0U) &&
@@ -134,6 +142,7 @@ private:
         if (broken_) return std::unexpected(*broken_);
         const auto number = mysql_errno(handle_.get());
         const std::string text = mysql_error(handle_.get());
+        if (number == CR_PLUGIN_NOT_ALLOWED) return failure(Failure::Kind::broken_off, kPasswordIsWithheld);
         // A server says "full" and "blocked" before TLS begins. The library then has the number only in its text.
         constexpr std::string_view kUnverified = "cannot be verified: ";
         if (const auto at = text.find(kUnverified); number == CR_CONNECTION_ERROR && at != text.npos) {
@@ -154,6 +163,7 @@ private:
     MyHandle handle_{mysql_init(nullptr)};
     std::optional<Failure> broken_;
     bool has_limit_ = false;
+    bool was_asked_ = false;  // for the password itself, which it did not get
 };
 
 }  // namespace
@@ -163,9 +173,10 @@ Result<void> load_mysql_plugins() {
     if (!handle) return fail(std::errc::not_enough_memory, "start MariaDB Connector/C");
     const std::size_t largest_packet = Run::kMaxReceived;
     mysql_options(nullptr, MYSQL_OPT_MAX_ALLOWED_PACKET, &largest_packet);
+    auto* caching_sha2 = mysql_client_find_plugin(handle.get(), "caching_sha2_password", kAuthenticationPlugin);
+    if (caching_sha2 != nullptr) wrap_caching_sha2(*caching_sha2);
     // Not every version has all of them. A login that needs a missing one says so.
-    for (const auto* name :
-         {"caching_sha2_password", "sha256_password", "client_ed25519", "parsec", "dialog", "mysql_clear_password"})
+    for (const auto* name : {"sha256_password", "client_ed25519", "parsec", "dialog", "mysql_clear_password"})
         mysql_client_find_plugin(handle.get(), name, kAuthenticationPlugin);
     return {};
 }

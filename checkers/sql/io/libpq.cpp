@@ -6,6 +6,8 @@
 #include <map>
 
 #include "checkers/sql/io/libraries.hpp"
+#include "checkers/sql/io/read_hook.hpp"
+#include "checkers/sql/login_filter.hpp"
 #include "lvsd/base/text.hpp"
 
 namespace lvs::checkers::sql {
@@ -135,7 +137,14 @@ Answer<ConnectionPtr> log_in_postgres(const Login& login, const TlsPaths& paths,
     PQsetErrorVerbosity(handle.get(), PQERRORS_VERBOSE);
     PQsetNoticeProcessor(
         handle.get(), [](void*, const char*) {}, nullptr);
+    LoginFilter plain(login.hides_password), decrypted(login.hides_password);
+    std::optional<Failure> declined;
+    const ReadHook hook([&](std::string_view bytes, bool is_decrypted) {
+        if (!declined) declined = (is_decrypted ? decrypted : plain).feed(bytes);
+        return !declined;
+    });
     for (auto state = PGRES_POLLING_WRITING; state != PGRES_POLLING_OK; state = PQconnectPoll(handle.get())) {
+        if (declined) return std::unexpected(*declined);
         if (state == PGRES_POLLING_FAILED) {
             if (PQconnectionNeedsPassword(handle.get()) != 0) return failure(Failure::Kind::no_password, "");
             return std::unexpected(last_failure(handle.get()));

@@ -201,7 +201,6 @@ def test_the_majority_of_the_sentinels_names_the_primary(folder, cluster):
     ('"postgres", source = "10.77.0.2"', "source is not possible, because libpq"),
     ('"mysql", fwmark = 7', "fwmark is not possible"),
     ('"mysql", via = "service"', "via is not possible"),
-    ('"mysql", get_server_public_key = false', "cannot be false"),
     ('"mysql", expect = "1"', "expect needs query"),
     ('"postgres", verify = true', "verify needs tls"),
     ('"postgres", max_lag = "5s"', "max_lag needs role"),
