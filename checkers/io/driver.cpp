@@ -45,6 +45,9 @@ Duration missed_in(Duration pause) {
 // The tag of an epoll event has 32 bits for the run, 8 for its part, and 24 for the slot.
 constexpr std::uint32_t kSlotMask = 0xff'ffff;
 static_assert(wire::kMaxChecks <= kSlotMask);
+constexpr std::uint8_t kWatchedPart = 0xff;  // RunSource::watched_socket()
+// After the end of such a socket, the next run begins at least this long after the last. A server may end every connection.
+constexpr Duration kShortestRepeat = std::chrono::milliseconds(200);
 
 std::uint64_t tag_of(std::uint32_t slot, std::uint32_t run, std::uint8_t part) {
     return std::uint64_t{run} << 32U | std::uint64_t{part} << 24U | slot;
@@ -288,6 +291,12 @@ void Driver::finish(Check& check, Verdict verdict, Time now) {
     check.run.reset();
     --running_;
     check.latency = now - check.started;
+    if (const int fd = check.source ? check.source->watched_socket() : -1; fd >= 0) {
+        epoll_event event{.events = EPOLLRDHUP | EPOLLONESHOT, .data = {}};
+        event.data.u64 = tag_of(static_cast<std::uint32_t>(check.id), check.run_number, kWatchedPart);
+        if (epoll_ctl(epoll_.get(), EPOLL_CTL_MOD, fd, &event) != 0)
+            static_cast<void>(epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, fd, &event));
+    }
     conclude(check, std::move(verdict), now);
 }
 
@@ -379,10 +388,13 @@ void Driver::on_event(std::uint64_t tag, std::uint32_t events) {
     }
     // An event of a run that ended earlier in the same round is stale.
     auto* check = find(CheckId{static_cast<std::uint32_t>(tag) & kSlotMask});
-    if (!check || !check->run || check->run_number != tag >> 32U) return;
+    if (!check || check->run_number != tag >> 32U) return;
+    const auto part = static_cast<std::uint8_t>(tag >> 24U);
+    if (part == kWatchedPart && !check->run)
+        hurry(*check, std::min(check->due, std::max(polled_, check->started + kShortestRepeat)));
+    if (part == kWatchedPart || !check->run) return;
     check->last_event = polled_;
-    if (auto verdict = check->run->on_event(static_cast<std::uint8_t>(tag >> 24U), events))
-        finish(*check, *std::move(verdict), monotonic_now());
+    if (auto verdict = check->run->on_event(part, events)) finish(*check, *std::move(verdict), monotonic_now());
 }
 
 void Driver::on_timer(std::uint32_t slot, Time now) {

@@ -47,6 +47,8 @@ class RunSource {
 public:
     virtual ~RunSource() = default;
     [[nodiscard]] virtual std::unique_ptr<Run> start() = 0;
+    // Between two runs: a connection whose end makes the check run at once, or -1.
+    [[nodiscard]] virtual int watched_socket() const = 0;
 };
 using MakeRunSource = std::function<std::unique_ptr<RunSource>(const CheckSpec&, PlanPtr)>;
 

@@ -203,7 +203,7 @@ Result<PlanPtr> make_mysql(const Params& params) {
     auto plan = std::make_shared<MysqlPlan>();
     plan->galera = value_or<bool>(params, "galera", false);
     if (const auto* group = param<bool>(params, "group_replication")) plan->group = *group;
-    if (plan->group.value_or(false)) plan->role_if_gone = ReportedRole::not_primary;
+    plan->demands_group = plan->group.value_or(false);
     auto valid = refuse_keys(params, {"interface", "fwmark", "via"},
                              "is not possible, because MariaDB Connector/C opens the socket; remove it");
     if (valid && plan->galera)

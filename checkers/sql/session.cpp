@@ -6,10 +6,11 @@
 namespace lvs::checkers::sql {
 
 Verdict Session::run(Time now) {
+    const bool was_connected = connection_ != nullptr;
     // A server may end an idle connection. Only a new login shows whether that is a fault.
     if (connection_ && now - last_login_ < kLoginInterval)
         if (auto verdict = examine(); connection_) return verdict;
-    if (now - last_login_ >= pause_) log_in(now);
+    if (now - last_login_ >= pause_) log_in(now, was_connected);
     if (!connection_) return refusal_.value();
     auto verdict = examine();
     if (!connection_ && refusal_) return *refusal_;
@@ -17,7 +18,7 @@ Verdict Session::run(Time now) {
     return verdict;
 }
 
-void Session::log_in(Time now) {
+void Session::log_in(Time now, bool was_connected) {
     auto fresh = log_in_();
     last_login_ = now;
     const bool is_counted = !fresh && fresh.error().kind == Failure::Kind::broken_off;
@@ -28,6 +29,10 @@ void Session::log_in(Time now) {
         return;
     }
     refusal_ = plan_.verdict_of(fresh.error());
+    // A member that stops has left its group. While its process ends, its port can still accept a connection.
+    const auto kind = fresh.error().kind;
+    const bool has_stopped = kind == Failure::Kind::unreachable || (kind == Failure::Kind::lost && was_connected);
+    if (is_member_ && has_stopped) refusal_->finding = {ServerCondition::gone, ReportedRole::not_primary};
     if (!is_obstacle(refusal_->finding.condition)) connection_.reset();
 }
 
@@ -37,6 +42,7 @@ Verdict Session::examine() {
         if (verdict.error().kind != Failure::Kind::error) connection_.reset();
         return plan_.verdict_of(verdict.error());
     }
+    is_member_ = plan_.demands_group || verdict->finding.source == RoleSource::manager;
     if (!refusal_ || verdict->outcome != Outcome::ok) return *std::move(verdict);
     return passed_despite(*std::move(verdict),
                           Verdict::bad("a new login got " + refusal_->reason, refusal_->finding.condition));

@@ -135,11 +135,8 @@ Verdict SqlPlan::verdict_of(const Failure& failure) const {
     switch (failure.kind) {
         case Failure::Kind::local:
             return Verdict::skipped("not checked: " + text);
-        case Failure::Kind::unreachable: {
-            auto verdict = Verdict::bad(text, ServerCondition::gone);
-            verdict.finding.role = role_if_gone;
-            return verdict;
-        }
+        case Failure::Kind::unreachable:
+            return Verdict::bad(text, ServerCondition::gone);
         case Failure::Kind::lost:
         case Failure::Kind::broken_off:
             return Verdict::bad(text);

@@ -56,6 +56,7 @@ public:
     [[nodiscard]] virtual Answer<Rows> query(const std::string& text) = 0;
     // Asks the server to cancel the query after `limit`.
     [[nodiscard]] virtual Answer<Rows> query_within(const std::string& text, Duration limit) = 0;
+    [[nodiscard]] virtual int socket() const = 0;
 };
 using ConnectionPtr = std::unique_ptr<Connection>;
 
@@ -83,7 +84,7 @@ public:
 
     Login login;
     bool stays_connected = true;
-    ReportedRole role_if_gone = ReportedRole::unknown;  // a member that stops has left its replication group
+    bool demands_group = false;  // the server must be a member of a replication group
 
 protected:
     [[nodiscard]] virtual Answer<Verdict> ask_role(Connection& connection) const = 0;
@@ -116,9 +117,12 @@ public:
     Session(const SqlPlan& plan, Duration timeout, LogIn log_in)
         : plan_(plan), timeout_(timeout), log_in_(std::move(log_in)) {}
     [[nodiscard]] Verdict run(Time now);
+    // A member of a replication group can restart between two runs, and then takes writes outside its group. The end of
+    // this connection shows that in time. -1: there is none to watch.
+    [[nodiscard]] int watched_socket() const { return connection_ && is_member_ ? connection_->socket() : -1; }
 
 private:
-    void log_in(Time now);
+    void log_in(Time now, bool was_connected);
     [[nodiscard]] Verdict examine();
 
     const SqlPlan& plan_;
@@ -128,6 +132,7 @@ private:
     std::optional<Verdict> refusal_;  // the last login has failed
     Time last_login_{};
     Duration pause_{};
+    bool is_member_ = plan_.demands_group;  // or its last answer came from a group
 };
 
 }  // namespace lvs::checkers::sql

@@ -77,7 +77,7 @@ public:
     }
 
 private:
-    [[nodiscard]] int socket() const { return mysql_get_socket(handle_.get()); }
+    [[nodiscard]] int socket() const override { return mysql_get_socket(handle_.get()); }
     [[nodiscard]] bool has_failed() const { return broken_ || mysql_errno(handle_.get()) != 0; }
 
     bool set_options(const Login& login, const TlsPaths& paths) {

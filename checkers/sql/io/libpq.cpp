@@ -85,6 +85,7 @@ public:
     }
 
 private:
+    [[nodiscard]] int socket() const override { return PQsocket(handle_.get()); }
     [[nodiscard]] std::unexpected<Failure> lost() const {
         return failure(Failure::Kind::lost, last_failure(handle_.get()).text);
     }

@@ -67,7 +67,7 @@ struct SharedState {
     const std::shared_ptr<const SqlPlan> plan;
     const bool is_postgres;
     Line line;
-    Session session;  // only for the thread
+    Session session;  // only for the thread, while there is one
 
     std::mutex mutex;  // for the rest
     bool is_working = false;
@@ -143,6 +143,10 @@ public:
     ThreadedCheck(const CheckSpec& spec, PlanPtr plan) : state_(std::make_shared<SharedState>(spec, std::move(plan))) {}
     ~ThreadedCheck() override { state_->line.cut(); }
     std::unique_ptr<Run> start() override { return std::make_unique<ThreadedRun>(state_); }
+    [[nodiscard]] int watched_socket() const override {
+        const std::lock_guard lock(state_->mutex);
+        return state_->is_working ? -1 : state_->session.watched_socket();
+    }
 
 private:
     std::shared_ptr<SharedState> state_;

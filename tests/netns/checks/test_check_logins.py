@@ -5,6 +5,7 @@ import os
 import shutil
 import signal
 import socket
+import uuid
 from pathlib import Path
 
 import pytest
@@ -170,6 +171,23 @@ def test_a_mariadb_replica_in_trouble(folder, cluster):
     primary("create database later")
     replica("start slave")
     wait_checks(director, plain="up: is a replica", fresh="down: s behind")
+
+
+@pytest.mark.long
+def test_the_crash_of_a_member_is_seen_between_two_runs(folder, cluster):
+    process, sql = _databases.mysql(folder, cluster["s1"], "--gtid-mode=on", "--enforce-gtid-consistency=on", "--report-host=10.77.0.11",
+                                    "--plugin-load-add=group_replication.so", "--group-replication-start-on-boot=off",
+                                    f"--group-replication-group-name={uuid.uuid4()}", "--group-replication-local-address=10.77.0.11:33061")
+    sql("create user lvsd; grant select on performance_schema.* to lvsd; set global group_replication_bootstrap_group = on; start group_replication")
+    wait_for(lambda: sql("select @@read_only") == "0", 60, "it leads its group", interval=0.3)
+    text = config("10.77.0.11:3306", 'kind = "mysql", role = "primary"', told="group_replication = true", found="")
+    director = Director(cluster["d1"], text.replace("300ms", "1d")).start()
+    wait_checks(director, told="up: is primary", found="up: is primary")
+    sql("kill " + sql("select min(id) from information_schema.processlist where user = 'lvsd'"))
+    wait_for(lambda: sum(each["runs"] for each in checks(director).values()) == 3, 30, "the check logs in again", interval=0.3)
+    wait_checks(director, told="up: is primary", found="up: is primary")
+    process.stop(signal.SIGKILL)
+    wait_checks(director, told="down: ", found="down: ")
 
 
 def test_the_majority_of_the_sentinels_names_the_primary(folder, cluster):

@@ -23,6 +23,7 @@ struct FakeConnection final : Connection {
         return std::unexpected(Failure{});
     }
     Answer<Rows> query_within(const std::string& text, Duration /*limit*/) override { return query(text); }
+    [[nodiscard]] int socket() const override { return -1; }
     const Tables& tables;
 };
 
