@@ -40,7 +40,8 @@ void add_pools(RouterGroup& group, const model::VirtualService& service) {
 
 model::Health health_in_pool(const engine::ServerStatus& server, std::size_t pool) {
     using engine::ServerState;
-    if (server.is_sorry || server.role == engine::Role::other) return model::Health::down;
+    if (server.is_sorry || server.deposed_by || server.role == engine::Role::other) return model::Health::down;
+    if (server.is_last_resort && !server.overrides.admin) return model::Health::up;
     if (server.state == ServerState::starting) return model::Health::unknown;
     if (server.state != ServerState::up && server.state != ServerState::standby) return model::Health::down;
     const auto fault = server.failed_pools.find(pool);

@@ -7,6 +7,7 @@
 
 #include <array>
 
+#include "lvsd/director/addresses/router_groups.hpp"
 #include "lvsd/director/cluster/primaries.hpp"
 #include "lvsd/director/table/closing.hpp"
 #include "tests/unit/engine/builder.hpp"
@@ -177,6 +178,27 @@ TEST_F(TwoClaims, WithoutAKeyTheMastersChoiceCounts) {
     step(&d1);
     EXPECT_FALSE(is_deposed(0));
     EXPECT_TRUE(is_deposed(1));
+}
+
+bool lacks_server(const engine::Engine& engine) {
+    RouterGroup group;
+    group.pools.emplace_back().service = "db";
+    return is_unserved(pool_health_of(group, engine).unserved, 0);
+}
+
+TEST_F(TwoClaims, ADeposedServerIsNoReasonToStayMaster) {
+    says(d1, 0, false);
+    step(&d1);
+    EXPECT_FALSE(lacks_server(d2.engine));
+    says(d2, 1, false);
+    EXPECT_TRUE(lacks_server(d2.engine));
+}
+
+TEST_F(TwoDirectors, ADonorThatServesIsAReasonToBeMaster) {
+    says(d1, 1, false);
+    const engine::Verdict donor{false, "why", {}, false, engine::Role::unknown, {model::ServerCondition::donor}};
+    d1.engine.on_verdict(now, status(d1).servers[0].checks.front(), donor, changes);
+    EXPECT_FALSE(lacks_server(d1.engine));
 }
 
 TEST_F(TwoClaims, AServerThatLeavesTheConfigurationComesBackDeposed) {
