@@ -80,7 +80,7 @@ constexpr std::array kHttpKeys{
             .doc = "With a role: whether the answer comes from the program that elects the primary. Its word can bring "
                    "back a deposed primary.",
             .example = "true",
-            .otherwise = "true for the paths and the answers of Patroni"},
+            .otherwise = "true if the body is that of Patroni; with another method than GET, if the path is"},
 };
 
 struct HttpPlan final : Plan {
@@ -277,15 +277,10 @@ Result<void> read_request(const Params& params, HttpPlan& plan) {
     return {};
 }
 
-Role role_of_path(std::string_view path) {
-    path = path.substr(0, path.find('?'));
-    if (path == "/primary" || path == "/master" || path == "/leader" || path == "/read-write") return Role::primary;
-    return path == "/replica" ? Role::replica : Role::any;
-}
-
 Result<void> read_expectations(const Params& params, HttpPlan& plan) {
-    plan.role = params.contains("role") ? role_in(params) : role_of_path(plan.request.path);
-    if (role_of_path(plan.request.path) != Role::any) plan.asks_manager = true;
+    plan.role = model::wanted_role("http", params);
+    // Agents that know only their own server use these paths, too. Only the answer to GET tells them from Patroni.
+    if (!plan.reads_body() && model::role_of_patroni_path(plan.request.path) != Role::any) plan.asks_manager = true;
     if (const auto* asks = param<bool>(params, "cluster_manager")) {
         if (plan.role == Role::any) return fail(std::errc::invalid_argument, "cluster_manager needs role");
         plan.asks_manager = *asks;

@@ -7,11 +7,6 @@
 
 namespace lvs::checkers {
 
-Role role_in(const Params& params) {
-    const auto* role = param<std::string>(params, "role");
-    return role == nullptr || *role == "none" ? Role::any : *role == "primary" ? Role::primary : Role::replica;
-}
-
 Verdict with_role(Verdict verdict, Role role) {
     if (verdict.outcome == Outcome::failed && role != Role::any) {
         verdict.advice = Advice::standby;

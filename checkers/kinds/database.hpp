@@ -6,13 +6,14 @@
 #include <array>
 
 #include "checkers/kind.hpp"
+#include "lvsd/model/wanted_role.hpp"
 
 namespace lvs::checkers {
 
-enum class Role : std::uint8_t { any, primary, replica };
+using Role = model::WantedRole;
+using model::role_in;
 inline constexpr std::array<std::string_view, 3> kRoles{"primary", "replica", "none"};
 
-[[nodiscard]] Role role_in(const Params& params);
 // Adds the advice of a check that asks for `role` to a verdict that says whether the server has it.
 [[nodiscard]] Verdict with_role(Verdict verdict, Role role);
 

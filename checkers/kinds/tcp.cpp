@@ -45,6 +45,7 @@ constexpr std::array kTcpKeys{
 struct TcpPlan final : Plan {
     std::string send;
     std::string expect;
+    Role role = Role::any;
     bool by_reset = true;
     [[nodiscard]] bool closes_by_reset() const override { return by_reset; }
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
@@ -63,7 +64,7 @@ public:
         if (plan_.expect.empty()) return Step::done(Verdict::good("connected, answered"));
         const auto searched = seen_.size() < plan_.expect.size() ? 0 : seen_.size() - plan_.expect.size() + 1;
         seen_ += as_text(bytes.first(std::min(bytes.size(), kMaxSearched - seen_.size())));
-        const auto role = plan_.expect == "role:master" ? Role::primary : Role::any;
+        const auto role = plan_.role;
         if (seen_.find(plan_.expect, searched) != std::string::npos) {
             auto verdict = with_role(Verdict::good("got the expected text"), role);
             if (role == Role::primary) verdict.finding.role = ReportedRole::primary;
@@ -101,6 +102,7 @@ Result<PlanPtr> make_tcp(const Params& params) {
     auto plan = std::make_shared<TcpPlan>();
     plan->send = value_or<std::string>(params, "send", "");
     plan->expect = value_or<std::string>(params, "expect", "");
+    plan->role = model::wanted_role("tcp", params);
     plan->by_reset = value_or<std::string>(params, "close", "reset") == "reset";
     if (plan->expect.size() > 1024 || plan->send.size() > 4096)
         return fail(std::errc::invalid_argument, "send has at most 4096 bytes, expect 1024");

@@ -8,6 +8,7 @@
 
 #include "lvsd/config/value.hpp"
 #include "lvsd/model/limits.hpp"
+#include "lvsd/model/wanted_role.hpp"
 
 namespace lvs::config {
 namespace {
@@ -43,6 +44,19 @@ void check_select_one(const ServiceDraft& draft, const Draft& whole, Report& rep
                     "then changes the server; remove that setting");
 }
 
+void check_select_all(const ServiceDraft& draft, Report& report) {
+    if (draft.servers.size() < 2 || draft.service.runs_on(Planes::layer7) || draft.fields.is_wrong("select")) return;
+    const auto wants_primary = [&draft](const ServerDraft& server) {
+        return std::ranges::any_of(server.checks ? *server.checks : draft.checks, model::asks_for_primary,
+                                   &CheckDraft::check);
+    };
+    if (std::ranges::all_of(draft.servers, wants_primary))
+        report.warn(
+            draft.fields.place_of("select"),
+            "the check asks for the primary, but a former primary that still claims the role would get clients, "
+            "too; write `select = \"one\"`");
+}
+
 // `reported`: many services can share a check.
 void check_headers(const ServiceDraft& service, const std::vector<CheckDraft>& checks, std::span<const KindSpec> kinds,
                    std::set<Place>& reported, Report& report) {
@@ -65,6 +79,7 @@ void validate_select(const Draft& draft, Report& report) {
     std::size_t count = 0;
     for (const auto& each : draft.services) {
         if (each.service.select == Select::one) check_select_one(each, draft, report);
+        if (each.service.select != Select::one) check_select_all(each, report);
         if (each.service.select == Select::one && ++count == model::kMaxChoices + 1)
             report.add(each.fields.place_of("select"),
                        fmt::format("more than {} services have `select = \"one\"`; use other directors for the rest",

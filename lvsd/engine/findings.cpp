@@ -6,24 +6,13 @@
 #include <utility>
 
 #include "lvsd/engine/impl.hpp"
+#include "lvsd/model/wanted_role.hpp"
 
 namespace lvs::engine {
 namespace {
 
 using model::ReportedRole;
 using model::ServerCondition;
-
-// A finding does not say which role its check wants, so this follows the keys of checkers/. Galera has many writers.
-bool asks_for_primary(const model::Check& check) {
-    if (const auto* galera = param<bool>(check.params, "galera"); galera != nullptr && *galera) return false;
-    if (const auto* text = param<std::string>(check.params, "expect"); text != nullptr && check.kind == "tcp")
-        return *text == "role:master";
-    if (const auto* role = param<std::string>(check.params, "role")) return *role == "primary";
-    const auto* url = param<std::string>(check.params, "path");
-    if (url == nullptr) return false;
-    const auto path = url->substr(0, url->find('?'));
-    return path == "/primary" || path == "/master" || path == "/leader" || path == "/read-write";
-}
 
 Claim claim_of(const CheckSlot& slot) {
     const auto& finding = slot.finding;
@@ -89,7 +78,7 @@ void take_verdict(Time now, CheckSlot& slot, const Verdict& verdict) {
     const auto& finding = slot.finding;
     const bool has_obstacle = is_obstacle(finding.condition);
     if (!is_first && finding != before) slot.found = now;  // a first verdict may be one that the former lvsd has left
-    slot.wants_primary = verdict.role == Role::primary || asks_for_primary(slot.wanted.check);
+    slot.wants_primary = verdict.role == Role::primary || model::asks_for_primary(slot.wanted.check);
 
     const auto claim = claim_of(slot);
     const bool is_alive = verdict.role == Role::other || has_obstacle;

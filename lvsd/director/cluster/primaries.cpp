@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lvsd/director/status/event_of.hpp"
+#include "lvsd/model/wanted_role.hpp"
 
 namespace lvs::director {
 namespace {
@@ -69,6 +70,21 @@ void Primaries::read_items(Time now) {
             engine_.set_deposed(now, service.name, by_service[service.name], changes_);
 }
 
+// A new service would begin with the first server that claims the role. It belongs to the cluster of an older service if it
+// has both a deposed server of that one and its primary. It gets items of its own, which its own checks lift.
+void Primaries::inherit_marks(Time now, const engine::ServiceStatus& service) {
+    const auto& name = service.config->name;
+    if (service.primary) return;
+    const auto wants_primary = [this](model::CheckId id) { return model::asks_for_primary(engine_.check(id)->check); };
+    for (const auto& [deposed, mark] : marks_) {
+        const auto& primary = engine_.service(deposed.first)->primary;
+        const auto* server = status_at(service, deposed.second);
+        if (!primary || status_at(service, primary->server) == nullptr || server == nullptr) continue;
+        if (server->deposed_by || std::ranges::none_of(server->checks, wants_primary)) continue;
+        replica_.overrides().add(now, DeposedServer{ref_of(engine_, {name, server->address}), mark.successor});
+    }
+}
+
 void Primaries::after_configure(Time now, bool is_reload) {
     auto& items = replica_.overrides();
     for (auto& item : items.all<DeposedServer>()) {
@@ -82,6 +98,9 @@ void Primaries::after_configure(Time now, bool is_reload) {
         items.add(item.added, item.value);
     }
     read_.reset();
+    read_items(now);
+    for (const auto& service : engine_.config().services)
+        if (service.select == model::Select::one) inherit_marks(now, *engine_.service(service.name));
     read_items(now);
 }
 

@@ -54,6 +54,7 @@ private:
         Time since = Time::min();  // when the newest item was added
         Endpoint successor;
     };
+    void inherit_marks(Time now, const engine::ServiceStatus& service);
     void read_items(Time now);  // gives the engine the marks, if the items have changed
 
     cluster::Replica& replica_;

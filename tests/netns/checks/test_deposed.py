@@ -3,6 +3,7 @@
 
 import json
 import socket
+import sys
 
 import pytest
 
@@ -92,3 +93,43 @@ def test_a_full_primary_keeps_its_sessions_and_its_role(cluster):
     director.start()
     wait_alert(director, "check-refused")
     wait_states(director, "up down")
+
+
+def test_a_new_service_knows_the_deposed_servers_of_its_cluster(cluster):
+    first = redis(cluster["s1"])
+    director = Director(cluster["d1"], CONFIG).start()
+    wait_for(lambda: writes(director), 30, "s1 takes writes")
+    first.stop()
+    redis(cluster["s2"])
+    wait_states(director, "down up")
+    redis(cluster["s1"])
+    wait_states(director, "standby up")
+    director.config.write_text(CONFIG + CONFIG.replace(".db", ".more").replace(":6379", ":7000").replace('1", "10.77.0.12', '1:6379", "10.77.0.12:6379'))
+    lvsctl(director, "apply")
+    wait_for(lambda: "up" in director.servers("more").values(), 30, "the new service has chosen")
+    assert list(director.servers("more").values()) == ["standby", "up"]
+
+
+def test_an_agent_with_a_path_of_patroni_is_no_cluster_manager(cluster):
+    def agent(node):
+        (node.directory / "master").write_text("I take writes")
+        return node.start("agent", [sys.executable, "-m", "http.server", "-d", node.directory, "8008"])
+
+    first = agent(cluster["s1"])
+    director = Director(cluster["d1"], CONFIG.replace('"redis", role = "primary"', '"http", port = 8008, path = "/master"')).start()
+    wait_states(director, "up down")
+    first.stop()
+    second = agent(cluster["s2"])
+    wait_states(director, "down up")
+    agent(cluster["s1"])
+    wait_states(director, "standby up")
+    second.stop()
+    wait_for(lambda: director.servers("db")["10.77.0.12:6379"] == "down", 30, "s2 is down")
+    assert director.servers("db")["10.77.0.11:6379"] == "standby"
+
+
+@pytest.mark.parametrize("select", ["one", "all"])
+def test_a_primary_without_select_one_gets_a_warning(cluster, select):
+    director = Director(cluster["d1"], CONFIG.replace('"one"', f'"{select}"'))
+    done = director.node.run(["lvsd", "--check", "--config", director.config])
+    assert ("a former primary" in done.stderr) == (select == "all"), done.stderr
