@@ -50,9 +50,9 @@ std::string describe_problem(const Event& event, const model::VirtualRouter* rou
         if (!more.empty()) text += ": " + more;
     }
     if (event.problem == Problem::stray_removed)
-        text += ": this backup had the address of the master, from another program or the network settings; removed it";
+        text += ": this director had a virtual address from another program or the network settings; removed it";
     if (event.problem == Problem::stray_left)
-        text += ": this backup has the address of the master, from another program or the network settings; remove it";
+        text += ": this director has a virtual address from another program or the network settings; remove it";
     if (event.problem == Problem::device)
         text += event.device.empty() ? ": all interfaces of the addresses and routes work again"
                                      : fmt::format(

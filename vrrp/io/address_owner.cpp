@@ -203,18 +203,20 @@ void AddressOwner::on_address_removed(Time now, const PlacedAddress& address) {
 // ---- a backup with an address of the master -----------------------------------------------------------------
 
 // Link::addresses omits the addresses with our mark. So a virtual address in it comes from the network configuration,
-// or from a keepalived that was killed.
+// or from a keepalived that was killed. It would outlast a grant, so with a witness a master replaces it by its own.
 void AddressOwner::remove_strays(Time now) {
     if (now < strays_at_) return;
     const bool follows =
         core_.machine.state() == State::backup && core_.machine.master() && core_.router.priority.value() != kOwner;
-    if (!follows || !set_) return;
+    if (!set_ || !(follows || core_.machine.needs_grant())) return;
     strays_at_ = now + kStrayInterval;
     const auto check_interface = [&](const std::string& interface) {
         const auto* link = core_.host.link(interface);
         if (link == nullptr) return;
-        for (const auto& address : link->addresses)
-            if (placement_.is_virtual(address.prefix.address)) remove_stray(now, *link, address);
+        for (const auto& address : link->addresses) {
+            const bool may_be_ours = !follows && (address.flags & IFA_F_PERMANENT) == 0;  // no mark before Linux 5.18
+            if (placement_.is_virtual(address.prefix.address) && !may_be_ours) remove_stray(now, *link, address);
+        }
     };
     check_interface(core_.router.interface);
     for (const auto& other : placement_.others())

@@ -232,6 +232,7 @@ void Instance::perform(Time now) {
     effects_.clear();
     for (const auto& effect : effects)
         std::visit([&](const auto& one) { on(now, one); }, effect);
+    if (core_.machine.needs_grant()) addresses_.remove_strays(now);
     if (!core_.machine.gets_vetoes() && !core_.machine.needs_grant()) return;
     const auto situation = core_.machine.situation();
     if (std::exchange(situation_, situation) != situation) core_.host.wake_owner();

@@ -189,13 +189,12 @@ bool LinkTable::take_address(const nlmsghdr* message) {
     if (address.mark == kAddressMark) {
         if (added && dumping_) leftovers_.push_back({index, address.prefix});
         if (added && (address.flags & IFA_F_DADFAILED) != 0) duplicates_.push_back({index, address.prefix});
-        return false;
     }
     const auto link = links_.find(index);
     if (link == links_.end()) return false;
     auto& list = link->second.addresses;
     const auto same = std::find_if(list.begin(), list.end(), [&](const auto& a) { return a.prefix == address.prefix; });
-    if (!added) {
+    if (!added || address.mark == kAddressMark) {  // a renewal puts our mark back on an address that has lost it
         if (same == list.end()) return false;
         list.erase(same);
     } else if (same == list.end()) {

@@ -19,7 +19,7 @@ from labkit.guides.page import text_of
 from labkit.guides.reader import Reader
 from labkit.routers import VIP, VIP6, router, wait_follows
 from labkit.split_brain import NETWORK, AddressTrace, both_ways, cut, key_table, signal_all
-from labkit.topology import Node
+from labkit.topology import Node, nat
 from labkit.waiting import wait_for
 
 OTHER = "10.77.0.101"
@@ -399,3 +399,12 @@ def test_without_master_and_witness_only_force_helps(rig):
     cut(rig.cluster, *both_ways("d2", "d1", "s1"))  # the force has ended
     first.start()
     rig.wait_holder("d1")
+
+
+@full
+def test_an_address_that_was_there_before_lvsd_is_guarded(rig):
+    for prefix in (f"{VIP}/24", f"{VIP6}/64"):  # as a killed keepalived leaves them
+        rig.cluster["d1"].run(["ip", "address", "add", prefix, "dev", "eth0"])
+    rig.start(rig.config(web(VIP, VIP6)))
+    rig.cluster.isolate("d1")
+    rig.wait_holder("d2", VIP, VIP6)
