@@ -29,6 +29,7 @@ public:
     [[nodiscard]] const Record* holder_of(const IpAddress& address) const;
     [[nodiscard]] Time answered() const { return answered_; }              // the stamp of the last request that worked
     [[nodiscard]] const std::string& failure() const { return failure_; }  // why the last request failed, or empty
+    [[nodiscard]] bool is_etcd_full() const { return view_.is_full; }
 
 private:
     [[nodiscard]] const Record* own_record() const;

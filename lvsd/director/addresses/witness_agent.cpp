@@ -32,14 +32,18 @@ void WitnessAgent::on_demand(Time now, model::Demand demand) {
 }
 
 void WitnessAgent::on_partners(const peers::Partners& partners) {
-    partners_.clear();
+    const auto is_master = [](const auto& entry) { return entry.second.is_master; };
+    const auto before = std::exchange(partners_, {});
     for (const auto& partner : partners.list)
-        partners_[partner.id] = {partner.name, !partner.working.empty()};
+        partners_[partner.id] = {partner.name, !partner.working.empty(),
+                                 std::ranges::any_of(partner.stances, is_master)};
+    if (partners_ != before) ++inputs_;
 }
 
 void WitnessAgent::on_ballot(Time now, const peers::Ballot& ballot) {
     if (!arbiter_) return;
     ++inputs_;
+    last_ballots_[ballot.director] = now;
     arbiter_->on_ballot(now, ballot, effects_);
 }
 
@@ -89,7 +93,7 @@ void WitnessAgent::update(Time now) {
     find_expiring(now);
     out_.desired().grants.set(arbiter_ ? std::optional(arbiter_->grants()) : std::nullopt);
     out_.desired().can_get_grants.set(!arbiter_ || handoff_->is_forced || why_no_lease(now).empty() ||
-                                      why_no_promise().empty());
+                                      why_no_promise(now).empty());
     show(now);
 }
 
@@ -139,18 +143,23 @@ std::map<cluster::DirectorId, WitnessAgent::Other> WitnessAgent::others() const 
     return out;
 }
 
-std::string WitnessAgent::why_no_promise() const {
+std::string WitnessAgent::why_no_promise(Time now) const {
     const auto all = others();
     std::vector<std::string> silent;
-    for (const auto& [id, other] : all)
-        if (!other.answers) silent.push_back(other.name);
+    for (const auto& [id, other] : all) {
+        // A master that claims nothing has no witness in its configuration, so it promises nothing either.
+        const bool votes = last_ballots_.contains(id) && now < last_ballots_.at(id) + witness::kRecent;
+        if (!other.answers || (other.is_master && !votes)) silent.push_back(other.name);
+    }
     if (all.empty()) return "this director knows no other member";
     return silent.empty() ? "" : fmt::format("no answer from {}", fmt::join(silent, ", "));
 }
 
 std::string WitnessAgent::why_no_lease(Time now) const {
     const auto& lease = arbiter_->lease();
-    if (now < std::max(begun_, lease.answered()) + witness::kRecent) return {};
+    if (now < std::max(begun_, lease.answered()) + witness::kRecent)
+        return lease.is_etcd_full() ? "etcd is full (alarm NOSPACE); compact and defragment it, then disarm the alarm"
+                                    : "";
     return lease.failure().empty() ? "etcd answers too slowly" : lease.failure();
 }
 
@@ -169,7 +178,7 @@ state::Problems WitnessAgent::find_problems(Time now) const {
     const auto no_lease = why_no_lease(now);
     const auto addresses = unserved(now, kLongestFailover);
     if (!addresses.empty() && !no_lease.empty() && !handoff_->is_forced) {
-        const auto no_promise = why_no_promise();
+        const auto no_promise = why_no_promise(now);
         const auto detail = fmt::format("{}; witness: {}", no_promise.empty() ? "no promise" : no_promise, no_lease);
         out.push_back({Cause::no_lease, detail, first_of(addresses)});
     }

@@ -37,13 +37,15 @@ private:
     struct Other {
         std::string name;
         bool answers = false;  // on the cluster link
+        bool is_master = false;
+        friend bool operator==(const Other&, const Other&) = default;
     };
     [[nodiscard]] const std::optional<model::Witness>& settings() const {
         return config_.engine().config().cluster.witness;
     }
     [[nodiscard]] std::map<cluster::DirectorId, Other> others() const;
-    [[nodiscard]] std::string why_no_promise() const;        // empty: all directors answer
-    [[nodiscard]] std::string why_no_lease(Time now) const;  // empty: etcd answers
+    [[nodiscard]] std::string why_no_promise(Time now) const;  // empty: all directors would give one
+    [[nodiscard]] std::string why_no_lease(Time now) const;    // empty: etcd answers
     [[nodiscard]] std::vector<IpAddress> unserved(Time now, Duration at_least) const;
     void configure(Time now);
     void find_expiring(Time now);
@@ -59,6 +61,7 @@ private:
     Time begun_{};
     witness::Effects effects_;
     std::map<cluster::DirectorId, Other> partners_;
+    std::map<cluster::DirectorId, Time> last_ballots_;
     std::uint64_t inputs_ = 0;
     LastSeen updated_;
     witness::Addresses expiring_;

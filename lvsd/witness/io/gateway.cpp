@@ -125,6 +125,10 @@ Call revoke_call(LeaseId lease) {
     return {"/v3/lease/revoke", fmt::format(R"({{"ID":"{}"}})", lease)};
 }
 
+Call status_call() {
+    return {"/v3/maintenance/status", "{}"};
+}
+
 Call transaction_call(const std::string& prefix, const Request& request, LeaseId lease) {
     auto end = folder_of(prefix);
     ++end.back();
@@ -157,6 +161,8 @@ OrReason<Reply> parse_reply(std::string_view body, const std::string& prefix) tr
     out.view.lease = number_in<LeaseId>(result, "ID");
     out.view.ttl = std::chrono::seconds(number_in<std::int32_t>(result, "TTL"));
     if (const auto* token = result.as_object().if_contains("token")) out.token = std::string_view(token->as_string());
+    for (const auto& error : list_in(result, "errors"))
+        out.view.is_full |= std::string_view(error.as_string()).contains("NOSPACE");
     for (const auto& response : list_in(result, "responses")) {
         if (response.as_object().contains("response_put")) {
             out.view.has_put = true;

@@ -27,6 +27,7 @@ struct Call {
 [[nodiscard]] Call grant_call(Duration ttl);
 [[nodiscard]] Call renew_call(LeaseId lease);
 [[nodiscard]] Call revoke_call(LeaseId lease);
+[[nodiscard]] Call status_call();
 // Step 2 of the request. Without `put` it only reads, and etcd writes nothing to its log.
 [[nodiscard]] Call transaction_call(const std::string& prefix, const Request& request, LeaseId lease);
 

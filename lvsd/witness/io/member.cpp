@@ -13,6 +13,7 @@ namespace {
 // Each login costs etcd a run of bcrypt. So it may take long, and a lasting fault must not cause a flood of them.
 constexpr Duration kLoginTimeout = std::chrono::seconds(3);
 constexpr Duration kLoginPause = std::chrono::seconds(1);
+constexpr Duration kStatusInterval = std::chrono::seconds(5);
 constexpr unsigned kOk = 200;
 
 OrReason<Reply> reply_in(const OrReason<Connection::Response>& response, const std::string& prefix) {
@@ -42,6 +43,17 @@ OrReason<Reply> Member::ask(const Call& call) {
     return reply_in(connection_.post(address_, call, token_.value_or(""), deadline_), settings_.prefix);
 }
 
+// A healthy cluster writes nothing, so otherwise only a failover would find that etcd is full. A refusal is no failure: the
+// user may lack the right to ask.
+void Member::read_status() {
+    if (monotonic_now() < next_status_) return;
+    next_status_ = monotonic_now() + kStatusInterval;
+    const auto response = connection_.post(address_, status_call(), token_.value_or(""), deadline_);
+    if (!response) return connection_.close();
+    const auto status = reply_in(response, settings_.prefix);
+    is_full_ = status && status->view.is_full;
+}
+
 OrReason<Reply> Member::exchange(const Request& request) {
     OrReason<Reply> lease;
     if (request.lease != 0) lease = ask(renew_call(request.lease));
@@ -56,6 +68,8 @@ OrReason<Reply> Member::exchange(const Request& request) {
     if (out->term != lease->term) return std::unexpected("etcd has elected another leader");
     out->view.lease = lease->view.lease;
     out->view.ttl = lease->view.ttl;
+    read_status();
+    out->view.is_full = is_full_;
     return out;
 }
 

@@ -28,6 +28,7 @@ public:
 private:
     [[nodiscard]] OrReason<void> log_in();
     [[nodiscard]] OrReason<Reply> ask(const Call& call);
+    void read_status();
     [[nodiscard]] OrReason<Reply> exchange(const Request& request);
     [[nodiscard]] OrReason<Reply> carry_out(const Job& job);
 
@@ -38,7 +39,8 @@ private:
     std::size_t failures_ = 0;
     std::optional<std::string> token_;  // empty: etcd wants none
     std::string last_failure_;          // it stands until `next_login_`
-    Time next_login_{};
+    Time next_login_{}, next_status_{};
+    bool is_full_ = false;
 };
 
 }  // namespace lvs::witness

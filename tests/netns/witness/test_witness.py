@@ -408,3 +408,14 @@ def test_an_address_that_was_there_before_lvsd_is_guarded(rig):
     rig.start(rig.config(web(VIP, VIP6)))
     rig.cluster.isolate("d1")
     rig.wait_holder("d2", VIP, VIP6)
+
+
+@full
+def test_a_full_etcd_is_an_alert_before_a_failover_needs_it(rig):
+    rig.etcd.command += ["--quota-backend-bytes", "200000"]
+    first, second = rig.start()
+    fill = [*rig.etcd.client, "put", "other", "x" * 100_000]
+    wait_for(lambda: "space exceeded" in rig.etcd.node.run(fill, check=False).stderr, 30, "etcd is full", 0.1)
+    assert "NOSPACE" in wait_alert(second, "witness")
+    second.stop()
+    rig.assert_unmoved()  # the master keeps its lease
