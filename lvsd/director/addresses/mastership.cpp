@@ -168,6 +168,8 @@ void Mastership::decide(Time now) {
         const bool has_master = std::ranges::any_of(others, [](const Other& each) { return each.stance->is_master; });
         const bool is_settled = own.is_master ? !has_master : group.adverts == Adverts::arrive || others.empty();
         is_calm = is_calm && is_settled && !own.is_missed && own.successor == 0 && group.plan.motive == Motive::none;
+        for (const auto& other : others)
+            is_calm = is_calm && !group.pauses(now, other.partner->id);
     }
     if (!probes.interfaces.empty()) probes.directors = director_addresses();
     desired_.probes.set(std::move(probes));
@@ -286,7 +288,7 @@ std::set<IpAddress> Mastership::director_addresses() const {
 
 // ---- the master -------------------------------------------------------------------------------------------
 
-Mastership::Plan Mastership::plan_for(const Group& group, const Other& other) const {
+Mastership::Plan Mastership::plan_for(Time now, const Group& group, const Other& other) const {
     const auto& own = group.own;
     const auto& theirs = *other.stance;
     const bool preempts = group.config.first().preempts;
@@ -299,11 +301,13 @@ Mastership::Plan Mastership::plan_for(const Group& group, const Other& other) co
         if (is_better || (out.motive == Motive::none && wins_tie)) return {};
         out.motive = Motive::second_master;
     } else if (theirs.wants_to_preempt && !is_better && out.motive != Motive::cut_off) {
-        // A backup that has just restarted does not know yet that it is mute. So its answer on that network must prove it.
+        // A backup that has just restarted does not know yet that it is mute. But a firewall may also keep the cluster
+        // link off that network for good. So a silent backup gets the time to notice a cut, and to withdraw its request.
         const auto is_silent = [&other](const auto& each) { return !other.partner->working.contains(each.interface); };
-        if (std::ranges::all_of(group.config.elections, is_silent)) return {};
+        const bool may_be_mute = std::ranges::all_of(group.config.elections, is_silent);
+        if ((may_be_mute && own.cuts != 0) || group.pauses(now, out.successor)) return {};
         out.motive = Motive::preemption;
-        out.wait = {};
+        out.wait = may_be_mute ? 2 * peers::kSilence : Duration{};
     } else if (out.motive == Motive::no_server) {
         for (const auto& [pool, lag] : group.health.lags) {
             if (is_unserved(theirs.unserved, pool) || (!out.service.empty() && lag >= out.wait)) continue;
@@ -315,6 +319,8 @@ Mastership::Plan Mastership::plan_for(const Group& group, const Other& other) co
 }
 
 bool Mastership::update_plan(Time now, Group& group, const Others& others) const {
+    for (const auto& other : others)
+        if (other.stance->is_master) group.attempts.erase(other.partner->id);
     Plan best;
     const Other* successor = nullptr;
     const auto order = [](const Plan& plan, const Other& other) {
@@ -322,7 +328,7 @@ bool Mastership::update_plan(Time now, Group& group, const Others& others) const
     };
     if (group.own.is_master && group.is_read && group.own.successor == 0)
         for (const auto& other : others) {
-            auto plan = plan_for(group, other);
+            auto plan = plan_for(now, group, other);
             if (plan.motive == Motive::none || (successor != nullptr && order(plan, other) < order(best, *successor)))
                 continue;
             best = std::move(plan);
@@ -345,7 +351,11 @@ void Mastership::let_go(Time now, const std::string& router) {
 void Mastership::yield(Time now, Group& group) {
     const auto plan = std::exchange(group.plan, {});
     const auto& router = group.config.first().router;
-    if (plan.motive != Motive::preemption) {
+    if (plan.motive == Motive::preemption) {
+        auto& attempt = group.attempts[plan.successor];
+        attempt.pause = std::clamp(2 * attempt.pause, kFirstHoldDown, kLongestHoldDown);
+        attempt.next = now + 2 * group.patience + attempt.pause;  // it takes that long until somebody serves again
+    } else {
         const auto text = fmt::format("{} yields to {}: {}", router, plan.name, motive_text(plan.motive, plan.service));
         out_.emit(now, events::daemon_event(ev::vrrp_problem, Level::warning, text));
         if (now >= group.next_yield + kHoldDownMemory) group.hold_down = {};
@@ -467,6 +477,9 @@ void Mastership::show(Time now) {
         bool outranks_master = false;
         for (const auto& [partner, stance, last_seen] : others_in(group)) {
             outranks_master |= stance->is_master && stance->priority < group.own.priority;
+            if (group.own.is_master && group.own.successor == 0 && group.pauses(now, partner->id))
+                notes.push_back(fmt::format("{} asked for {}, but has not taken over; it must wait for {}",
+                                            partner->name, router, to_string(group.attempts.at(partner->id).pause)));
             if (group.own.is_master && stance->misses_adverts)
                 missed = fmt::format("the adverts of {} do not reach {}", router, partner->name);
             if (group.own.misses_adverts && stance->is_master && now < group.defers_until)

@@ -11,6 +11,7 @@
 //   - If there are two masters, the worse one yields. Backups that cannot elect by adverts let the best one go first.
 //   - A backup does not preempt if it would yield again. After a yield it must also be as good as the master for a
 //     hold-down time, which doubles with each yield. Only a master that is cut off yields twice within that time.
+//   - A backup that asked to preempt, and then did not take over, must wait for its next attempt. That time doubles, too.
 #pragma once
 
 #include <map>
@@ -75,6 +76,10 @@ private:
         Duration wait{};        // for the successor's view to become current
         friend bool operator==(const Plan&, const Plan&) = default;
     };
+    struct Attempt {  // to preempt this director
+        Duration pause{};
+        Time next{};
+    };
     struct Group {
         RouterGroup config;
         PoolHealth health;
@@ -96,6 +101,10 @@ private:
         bool is_held_down = false;
         Duration hold_down{};
         Time calm_since{}, next_yield{};
+        std::map<cluster::DirectorId, Attempt> attempts;  // by the directors that have not been master since
+        [[nodiscard]] bool pauses(Time now, cluster::DirectorId id) const {
+            return attempts.contains(id) && now < attempts.at(id).next;
+        }
     };
 
     [[nodiscard]] bool is_on() const;
@@ -105,7 +114,7 @@ private:
     [[nodiscard]] Others others_in(const Group& group) const;
     void read_routers(Time now, Group& group) const;
     void find_cuts(Group& group, const Others& others, Probes& probes) const;
-    [[nodiscard]] Plan plan_for(const Group& group, const Other& other) const;
+    [[nodiscard]] Plan plan_for(Time now, const Group& group, const Other& other) const;
     [[nodiscard]] bool update_plan(Time now, Group& group, const Others& others) const;  // true: it is time to yield
     void yield(Time now, Group& group);
     void accept_handover(Group& group, const Others& others);

@@ -411,6 +411,35 @@ def test_an_address_that_was_there_before_lvsd_is_guarded(rig):
 
 
 @full
+def test_a_wrong_witness_on_one_director_moves_the_address_only_once(rig):
+    first, _ = rig.start()
+    first.config.write_text(web() + rig.cluster_table)
+    first.lvsctl("apply")
+    first.accept(web() + rig.cluster_table + witness_table("http://10.77.0.12:2379"))
+    rig.wait_holder("d2")
+    rig.since = time.monotonic()
+    rig.assert_unmoved()
+
+
+@full
+def test_a_preemption_that_fails_is_not_repeated_at_once(rig):
+    mail = {"name": "mail", "vrid": 52, "preferred": "d2"}
+    first, second = rig.start(rig.config(web() + web("10.77.0.99", OTHER, **mail)))
+    rig.wait_holder("d2", OTHER)
+    first.lvsctl("hold", "web")
+    rig.wait_holder("d2")
+    first.accept(rig.config(web(VIP, OTHER) + web("10.77.0.99", **mail)))  # d2 keeps OTHER, so d1 cannot take web
+    first.lvsctl("release", "web")
+    rig.wait_holder(None)
+    rig.wait_holder("d2")
+    rig.since = time.monotonic()
+    rig.assert_unmoved()
+    assert "d1 asked for web, but has not taken over" in second.screen()
+    first.lvsctl("apply")
+    rig.wait_holder("d1", VIP, OTHER)
+
+
+@full
 def test_a_full_etcd_is_an_alert_before_a_failover_needs_it(rig):
     rig.etcd.command += ["--quota-backend-bytes", "200000"]
     first, second = rig.start()
@@ -419,3 +448,17 @@ def test_a_full_etcd_is_an_alert_before_a_failover_needs_it(rig):
     assert "NOSPACE" in wait_alert(second, "witness")
     second.stop()
     rig.assert_unmoved()  # the master keeps its lease
+
+
+@full
+def test_preemption_works_if_the_cluster_link_has_only_another_network(make_cluster):
+    cluster = make_cluster(nat(directors=2, servers=1, clients=1))
+    with contextlib.closing((rig := Rig(cluster)).trace):
+        for name in ("d1", "d2"):
+            cluster[name].run(["nft", 'table inet f { chain c { type filter hook input priority 0; iifname "eth0" th dport 8849 drop; }; }'])
+        rig.cluster_table += f"peers = {[cluster[name].address(link=1) for name in ('d1', 'd2')]}\n"
+        first, _ = rig.start()
+        first.stop()
+        rig.wait_holder("d2")
+        first.start()
+        rig.assert_planned_move("d1")
