@@ -308,8 +308,11 @@ void Machine::receive_as_backup(Time now, const Received& input) {
 
 // The master has sent priority 0, or its priority fell below ours: take over after the skew time.
 void Machine::start_skew_timer(Time now, Reason reason) {
-    if (ready_) return;              // the group waits for others; this member stays ready
-    const Time soon = now + skew();  // a repeated advert of priority 0 must not delay the takeover
+    if (ready_) return;  // the group waits for others; this member stays ready
+    // The witness lets only one backup take over. So a much shorter time is enough to let the best one ask first.
+    constexpr int kHaste = 16;
+    const auto wait = needs_grant() && reason == Reason::priority_zero ? skew() / kHaste : skew();
+    const Time soon = now + wait;  // a repeated advert of priority 0 must not delay the takeover
     timer_ = timer_ ? std::min(*timer_, soon) : soon;
     down_reason_ = reason;
 }

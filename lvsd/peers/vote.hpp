@@ -23,7 +23,7 @@ struct Vote {
     Duration stamp{};  // when the claim was sent, by the clock of its sender
     Standing standing = Standing::candidate;
     std::vector<IpAddress> addresses{};
-    std::vector<std::uint64_t> directors{};  // in a promise: the others that its sender knows
+    std::vector<std::uint64_t> directors{};  // the others that its sender knows
     friend bool operator==(const Vote&, const Vote&) = default;
 };
 

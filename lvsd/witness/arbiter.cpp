@@ -52,6 +52,7 @@ void Arbiter::on_ballot(Time now, const peers::Ballot& ballot, Effects& out) {
 }
 
 void Arbiter::on_claim(Time now, DirectorId from, const Vote& claim, Effects& out) {
+    promises_.on_claim(from, claim);
     std::vector<IpAddress> promised;
     for (const auto& address : claim.addresses) {
         if (claim.standing == Standing::serving) served_[address] = now;
@@ -147,8 +148,7 @@ void Arbiter::send_claims(Time now, Effects& out) {
     for (const auto& address : demanded_)
         claims[standing_of(now, address)].push_back(address);
     for (auto& [standing, addresses] : claims)
-        out.ballots.push_back(
-            {0, {Vote::Kind::claim, promises_.stamp().time_since_epoch(), standing, std::move(addresses)}});
+        out.ballots.push_back({0, promises_.claim(standing, std::move(addresses))});
     promises_.forget_old(now);
     next_round_ = now + kRenewal;
     for (const auto& [address, since] : waiting_)

@@ -11,6 +11,14 @@ void Promises::begin_round(Time now) {
     recent_stamps_.erase(recent_stamps_.begin(), recent_stamps_.lower_bound(stamp_ - kPromise));
 }
 
+peers::Vote Promises::claim(peers::Standing standing, std::vector<IpAddress> addresses) const {
+    return {.kind = peers::Vote::Kind::claim,
+            .stamp = stamp_.time_since_epoch(),
+            .standing = standing,
+            .addresses = std::move(addresses),
+            .directors = {others_.begin(), others_.end()}};
+}
+
 peers::Vote Promises::give(Time now, DirectorId to, Duration stamp, std::vector<IpAddress> addresses) {
     for (const auto& address : addresses) {
         auto& entry = entries_[address];
@@ -52,6 +60,7 @@ void Promises::on_promise(DirectorId from, const peers::Vote& promise) {
 }
 
 void Promises::on_release(DirectorId from) {
+    stopped_.insert(from);
     for (auto& [address, entry] : entries_)
         entry.given.erase(from);
 }
@@ -70,8 +79,20 @@ Time Promises::end_of(const IpAddress& address) const {
     return found == entries_.end() ? Time{} : found->second.end;
 }
 
+// A director forgets the promises of our former process when it stops, or when it promises the address to this one.
+bool Promises::are_former_promises_void(const IpAddress& address) const {
+    const auto entry = entries_.find(address);
+    const auto has_forgotten = [&](DirectorId voter) {
+        if (stopped_.contains(voter)) return known_to_.contains(voter);  // otherwise voters() may lack one
+        if (entry == entries_.end()) return false;
+        const auto promise = entry->second.received.find(voter);
+        return promise != entry->second.received.end() && promise->second != Time{};
+    };
+    return !stopped_.empty() && !others_.empty() && std::ranges::all_of(voters(), has_forgotten);
+}
+
 Time Promises::bound_until(const IpAddress& address, bool is_held) const {
-    auto out = is_held ? Time{} : started_ + kPromise;
+    auto out = is_held || are_former_promises_void(address) ? Time{} : started_ + kPromise;
     if (const auto found = entries_.find(address); found != entries_.end())
         for (const auto& [director, end] : found->second.given)
             out = std::max(out, end);

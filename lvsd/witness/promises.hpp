@@ -25,6 +25,8 @@ public:
 
     void begin_round(Time now);  // the next claims get a new stamp
     [[nodiscard]] Time stamp() const { return stamp_; }
+    [[nodiscard]] peers::Vote claim(peers::Standing standing, std::vector<IpAddress> addresses) const;
+    void on_claim(DirectorId from, const peers::Vote& vote) { known_to_[from] = vote.directors; }
     [[nodiscard]] peers::Vote give(Time now, DirectorId to, Duration stamp, std::vector<IpAddress> addresses);
     void on_promise(DirectorId from, const peers::Vote& promise);
     void on_release(DirectorId from);
@@ -42,12 +44,14 @@ private:
         Time end{};
     };
     [[nodiscard]] std::set<DirectorId> voters() const;
+    [[nodiscard]] bool are_former_promises_void(const IpAddress& address) const;
 
     DirectorId own_;
     Time started_, stamp_;
     std::set<Time> recent_stamps_;  // a claim from before a reboot can have any other time
     std::set<DirectorId> others_;
-    std::map<DirectorId, std::vector<DirectorId>> known_to_;  // as in their last promises
+    std::map<DirectorId, std::vector<DirectorId>> known_to_;  // as in their last votes
+    std::set<DirectorId> stopped_;                            // at some time since `started_`
     std::map<IpAddress, Entry> entries_;
 };
 

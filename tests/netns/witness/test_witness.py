@@ -451,6 +451,28 @@ def test_a_full_etcd_is_an_alert_before_a_failover_needs_it(rig):
 
 
 @full
+@pytest.mark.parametrize("count", [2, 3])
+def test_a_backup_that_has_just_started_replaces_a_master_that_stops(rig, count):
+    first, *others = rig.start(count=count)
+    for each in others:
+        wait_follows(each.restart())
+    wait_connected(rig.directors)
+    time_of_a_claim = time.monotonic() + 0.5
+    wait_for(lambda: time.monotonic() > time_of_a_claim, 5, "the master has renewed its claim")
+    assert first.stop() == 0
+    rig.assert_planned_move(*wait_for(lambda: rig.trace.holders(VIP), 30, "a backup takes over"))
+
+
+@full
+def test_a_planned_move_does_not_wait_for_the_skew_time(rig):
+    first, second = rig.start(rig.config(web(VIP, VIP6, interval="4s")))  # it is above 2 s
+    first.lvsctl("switchover")
+    rig.assert_planned_move("d2")
+    assert second.stop() == 0
+    rig.assert_planned_move("d1")
+
+
+@full
 def test_preemption_works_if_the_cluster_link_has_only_another_network(make_cluster):
     cluster = make_cluster(nat(directors=2, servers=1, clients=1))
     with contextlib.closing((rig := Rig(cluster)).trace):

@@ -52,6 +52,22 @@ TEST_F(LeaseTest, TheNextLvsdTakesTheKeyButACopyOfTheMachineDoesNot) {
     EXPECT_EQ(next.end_of(kVip), now + 4s);
 }
 
+TEST(Promises, ThoseOfTheFormerProcessBindUntilEveryDirectorHasForgottenThem) {
+    const Time start(1h);
+    Promises promises(start, 1);
+    promises.set_directors({2});
+    promises.begin_round(start);
+    auto unheard = promises;
+    unheard.on_release(2);
+    EXPECT_EQ(unheard.bound_until(kVip, false), start + kPromise);
+    promises.on_claim(2, {.directors = {1, 3}});
+    promises.on_release(2);
+    EXPECT_EQ(promises.bound_until(kVip, false), start + kPromise);
+    promises.set_directors({2, 3});
+    promises.on_promise(3, {.stamp = promises.stamp().time_since_epoch(), .addresses = {kVip}});
+    EXPECT_EQ(promises.bound_until(kVip, false), Time{});
+}
+
 TEST(Arbiter, ForceWaitsForItsOwnPromiseAndYieldsToADirectorThatServes) {
     const Time start(1h);
     Effects out;
