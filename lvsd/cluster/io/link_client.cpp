@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/cluster/io/link_client.hpp"
 
+#include <fcntl.h>
 #include <fmt/core.h>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
+#include <netlink/msg.h>
 
 #include "lvsd/cluster/encoding.hpp"
 #include "lvsd/runtime/fd_link.hpp"
@@ -15,6 +17,7 @@ namespace lvs::cluster {
 namespace {
 
 constexpr std::size_t kLengthSize = sizeof(std::uint32_t);
+constexpr int kMaxNotifications = 2048;  // in one turn of the loop
 
 // IP_FREEBIND allows an IPv6 address that is still tentative.
 Result<Fd> listen_on(const Endpoint& endpoint, std::uint32_t scope) {
@@ -30,6 +33,13 @@ Result<Fd> listen_on(const Endpoint& endpoint, std::uint32_t scope) {
 
 std::uint32_t scope_of(const IpAddress& address, const std::string& interface) {
     return address.is_v6() && address.is_link_local() ? ::if_nametoindex(interface.c_str()) : 0;
+}
+
+IpAddress notified_address(nlmsghdr& message) {
+    const auto* found = nlmsg_find_attr(&message, sizeof(ifaddrmsg), IFA_ADDRESS);
+    if (found == nullptr || (nla_len(found) != 4 && nla_len(found) != 16)) return {};
+    return IpAddress::from_bytes(
+        {static_cast<const std::uint8_t*>(nla_data(found)), static_cast<std::size_t>(nla_len(found))});
 }
 
 }  // namespace
@@ -55,6 +65,7 @@ void LinkClient::stop() {
     process_.reset();
     listeners_.clear();
     address_changes_.reset();
+    notifications_ = {};
     retry_.cancel();
     settings_ = {};
     on_lost("the link is off");
@@ -67,15 +78,31 @@ void LinkClient::reconcile(const LinkSettings& settings) {
     listen();
 }
 
-// Waits for one change. listen() reads all addresses, so nobody reads the notifications.
+// A new socket has no old notifications.
 Result<void> LinkClient::watch_addresses() {
-    netlink::Socket socket;
-    if (auto opened = socket.open({.groups = {RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR}}); !opened) return opened;
-    address_changes_.emplace(loop_, socket.release().release());
-    address_changes_->async_wait(asio::posix::descriptor_base::wait_read, [this](error_code error) {
-        if (!error) listen_after(std::chrono::milliseconds(200));  // a failover changes many addresses
-    });
+    notifications_ = {};
+    if (auto opened =
+            notifications_.open({.groups = {RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR}, .receive_queue = 1 << 20});
+        !opened)
+        return opened;
+    const int copy = ::fcntl(notifications_.fd(), F_DUPFD_CLOEXEC, 0);
+    if (copy < 0) return fail_errno(errno, "watch the addresses");
+    address_changes_.emplace(loop_, copy);
+    await_address_change();
     return {};
+}
+
+// The link does not listen on virtual addresses, and with a witness they are renewed all the time.
+void LinkClient::await_address_change() {
+    address_changes_->async_wait(asio::posix::descriptor_base::wait_read, [this](error_code error) {
+        if (error || !address_changes_) return;
+        bool has_changed = false;
+        const auto reading = notifications_.read(kMaxNotifications, [this, &has_changed](nlmsghdr& message) {
+            has_changed |= !settings_.clients->virtual_only.contains(notified_address(message));
+        });
+        if (!has_changed && !reading.lost && reading.is_empty) return await_address_change();
+        listen_after(std::chrono::milliseconds(200));  // more changes may follow
+    });
 }
 
 void LinkClient::listen_after(Duration pause) {

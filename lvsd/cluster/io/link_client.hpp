@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "lvsd/cluster/io/link_wire.hpp"
+#include "lvsd/runtime/netlink.hpp"
 #include "lvsd/runtime/supervisor.hpp"
 
 namespace lvs::cluster {
@@ -32,6 +33,7 @@ private:
     void listen();
     void listen_after(Duration pause);
     [[nodiscard]] Result<void> watch_addresses();
+    void await_address_change();
     void send(const wire::ToLink& message, std::vector<Fd> fds = {});
     [[nodiscard]] Result<void> on_message(std::span<const std::uint8_t> bytes);
     void on_piece(const Received& piece);
@@ -43,6 +45,7 @@ private:
     Callbacks callbacks_;
     LinkSettings settings_;
     std::map<std::pair<Endpoint, std::uint32_t>, Fd> listeners_;  // a link-local address has the index of its interface
+    netlink::Socket notifications_;
     std::optional<asio::posix::stream_descriptor> address_changes_;
     std::optional<Supervisor> process_;
     std::vector<wire::Connect> waiting_;               // for the process to start

@@ -484,3 +484,17 @@ def test_preemption_works_if_the_cluster_link_has_only_another_network(make_clus
         rig.wait_holder("d2")
         first.start()
         rig.assert_planned_move("d1")
+
+
+@full
+def test_the_replication_link_follows_real_addresses_but_no_renewals(rig):
+    def watchers():  # the inodes of the netlink sockets for changes of addresses; each pass over the addresses opens one
+        rows = map(str.split, first.node.run(["cat", "/proc/net/netlink"]).stdout.splitlines())
+        return [row[-1] for row in rows if row[3] == "00000110"]
+
+    first, _ = rig.start()
+    before = watchers()
+    rig.assert_unmoved()
+    assert before and watchers() == before
+    first.node.run(["ip", "address", "add", "10.78.0.1/24", "dev", "eth0"])
+    wait_for(lambda: "10.78.0.1:8849" in first.node.run(["ss", "-Hltn"]).stdout, 20, "the link listens on the new address")
