@@ -4,16 +4,13 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <map>
 
 #include "lvsd/config/value.hpp"
 #include "lvsd/model/grants.hpp"
 
 namespace lvs::config {
 namespace {
-
-// A master renews each address several times a second, and for each renewal the kernel examines all addresses.
-constexpr std::size_t kMaxGuarded = 500;
-static_assert(kMaxGuarded <= model::kMaxGrants);
 
 void check_etcd_urls(const Witness& witness, const Fields& fields, Report& report) {
     const auto place = fields.place_of("etcd");
@@ -47,18 +44,42 @@ void check_etcd_credentials(const Witness& witness, const Fields& fields, Report
                    "`password_file` must have one line: a password of 1 to 256 bytes");
 }
 
+std::vector<std::string> moving_with(const Draft& draft, const std::string& router) {
+    for (const auto& each : draft.sync_groups)
+        if (std::ranges::count(each.group.routers, router) != 0) return each.group.routers;
+    return {router};
+}
+
 // The witness knows a router only by its addresses, or by those of its sync group.
 bool is_known_to_witness(const Draft& draft, const std::string& router) {
-    std::vector<std::string> names{router};
-    for (const auto& each : draft.sync_groups)
-        if (std::ranges::count(each.group.routers, router) != 0) names = each.group.routers;
+    const auto names = moving_with(draft, router);
     return std::ranges::any_of(draft.routers, [&names](const RouterDraft& each) {
         return std::ranges::count(names, each.router.name) != 0 &&
                (!each.addresses_known || !each.router.addresses.empty());
     });
 }
 
-bool moves_with(const VirtualRouter& router, const std::string& etcd) {
+// The witness knows no interfaces. An IPv6 link-local address goes with another one of its router (vrrp::granted_as()).
+void check_link_local_twins(const Draft& draft, Report& report) {
+    const auto is_global6 = [](const Prefix& each) { return each.address.is_v6() && !each.address.is_link_local(); };
+    std::map<IpAddress, std::string> owners;
+    for (const auto& each : draft.routers) {
+        const auto& router = each.router;
+        const bool has_global6 = std::ranges::any_of(router.addresses, is_global6);
+        for (const auto* list : {&router.addresses, &router.excluded})
+            for (const auto& entry : *list) {
+                if (!entry.address.is_link_local() || (entry.address.is_v6() && has_global6)) continue;
+                const auto& owner = owners.try_emplace(entry.address, router.name).first->second;
+                if (moving_with(draft, owner) == moving_with(draft, router.name)) continue;
+                report.add(each.fields.place_of("addresses"),
+                           fmt::format("the witness cannot tell this {} from that of [virtual_router.{}]; use another "
+                                       "address, or put both routers into one sync group",
+                                       to_string(entry.address), owner));
+            }
+    }
+}
+
+bool is_address_of(const VirtualRouter& router, const std::string& etcd) {
     const auto address = IpAddress::parse(parse_etcd_url(etcd).value_or(EtcdUrl{}).host);
     const auto is_it = [&address](const VirtualAddress& each) { return each.address == address; };
     return std::ranges::any_of(router.addresses, is_it) || std::ranges::any_of(router.excluded, is_it);
@@ -92,12 +113,13 @@ void validate_witness(const Draft& draft, Report& report) {
     if (!cluster.witness) return;
     if (!cluster.channel)
         report.add(draft.witness.place, "a witness needs the cluster link; remove `channel = false` from [cluster]");
+    check_link_local_twins(draft, report);
     std::size_t count = 0;
     for (const auto& each : draft.routers)
         count += each.router.addresses.size() + each.router.excluded.size();
-    if (count > kMaxGuarded)
+    if (count > model::kMaxGrants)
         report.add(draft.witness.place, fmt::format("the routers have {} addresses, expected at most {} with a witness",
-                                                    count, kMaxGuarded));
+                                                    count, model::kMaxGrants));
     for (const auto& each : draft.routers) {
         const auto& router = each.router;
         if (router.priority == Priority::of(255))
@@ -109,7 +131,7 @@ void validate_witness(const Draft& draft, Report& report) {
                                    "or put it into a sync group with a router that has one",
                                    router.name));
         for (const auto& url : cluster.witness->etcd)
-            if (moves_with(router, url))
+            if (is_address_of(router, url))
                 report.add(draft.witness.place_of("etcd"),
                            fmt::format("{} is an address of [virtual_router.{}], which nobody has without the witness; "
                                        "name the members of etcd themselves",

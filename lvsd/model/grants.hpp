@@ -16,7 +16,8 @@ namespace lvs::model {
 // If no process of lvsd runs, the kernel removes an address at most this long after the end of its grant: lifetimes are
 // whole seconds, and the kernel examines them at most once a second (check_lifetime() in net/ipv4/devinet.c).
 inline constexpr Duration kKernelRemoval = std::chrono::milliseconds(2100);
-inline constexpr std::size_t kMaxGrants = 2000;  // the keys of two directors must fit into one message of lvsd-witness
+// A master renews each address several times a second, and for each renewal the kernel examines all addresses.
+inline constexpr std::size_t kMaxGrants = 500;
 
 struct Grants {
     std::map<IpAddress, Time> ends{};

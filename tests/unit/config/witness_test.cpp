@@ -72,5 +72,25 @@ TEST(Witness, Errors) {
                     .config);
 }
 
+TEST(Witness, GuardsAtMost500Addresses) {
+    auto text = kWitnessTable + "[virtual_router.r]\ninterface = 'eth0'\nvrid = 1\naddresses = ['192.0.2.1/24']\n";
+    text += "excluded_addresses = [";
+    for (int i = 1; i < 500; ++i)
+        text += "'10.0." + std::to_string(i / 256) + "." + std::to_string(i % 256) + "/32', ";
+    EXPECT_TRUE(parse_witness(text + "]").config);
+    const auto refused = parse_witness(text + "'10.1.0.1/32']");
+    EXPECT_FALSE(refused.config);
+    EXPECT_THAT(to_string(refused.diagnostics.at(0)), testing::HasSubstr("501 addresses, expected at most 500"));
+}
+
+TEST(Witness, RoutersWithOnlyTheSameLinkLocalAddressMustMoveTogether) {
+    const auto text = kWitnessTable +
+                      "[virtual_router.r]\ninterface = 'eth0'\nvrid = 1\naddresses = ['fe80::1/64']\n"
+                      "[virtual_router.s]\ninterface = 'eth1'\nvrid = 2\naddresses = ['fe80::1/64'";
+    EXPECT_THAT(to_string(parse_witness(text + "]").diagnostics.at(0)), testing::HasSubstr("cannot tell this fe80::1"));
+    EXPECT_TRUE(parse_witness(text + ", '2001:db8::1/64']").config);
+    EXPECT_TRUE(parse_witness(text + "]\n[sync_group.g]\nrouters = ['r', 's']").config);
+}
+
 }  // namespace
 }  // namespace lvs::config
