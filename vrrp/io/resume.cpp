@@ -3,6 +3,7 @@
 // Lets the routers survive a stall or the end of this process, by the heartbeat of our kernel module and by the roles
 // that the next process resumes. io.hpp describes both.
 #include <algorithm>
+#include <cstddef>
 
 #include "lvsd/base/hash.hpp"
 #include "vrrp/io/clock.hpp"
@@ -62,6 +63,11 @@ void VrrpThread::end_resuming() {
 }  // namespace lvs::vrrp::io
 
 namespace lvs::vrrp {
+
+// During an upgrade the former warden and the next lvsd use one table at the same time, so neither can convert it. That is
+// why the vetoes and the grant have the bytes that were padding.
+static_assert(offsetof(Role, last_sent) == 8);
+static_assert(offsetof(SavedRole, unicast) == offsetof(SavedRole, checksum) + 8);
 
 model::Demand saved_demand(const model::Config& config, const Roles& roles) {
     std::vector<Claimant> claimants;
