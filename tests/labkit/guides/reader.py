@@ -134,6 +134,7 @@ class Reader:
             self.at(node.name, place).mkdir(parents=True, exist_ok=True)
             mounts += f"{self.at(node.name, place)} {place} none bind,X-mount.mkdir\n"
         (node.directory / "fstab").write_text(mounts)
+        (node.directory / "machine.log").unlink(missing_ok=True)  # a replaced machine has said "ready" there
         machine = node.start("machine", ["unshare", "--mount", "--uts", "sh", "-ec",
                                          f"hostname {node.name}; mount --all --fstab fstab; echo ready; exec sleep infinity"])
         wait_for(lambda: "ready" in machine.output(), 60, f"{node.name} has its own files")
