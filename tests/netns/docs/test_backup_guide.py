@@ -54,11 +54,11 @@ class Site(Reader):
 
     @contextmanager
     def traffic(self):
-        """All requests get the same certificate. Only the one that is under way when the VIP moves may fail."""
+        """No request fails, also when the VIP moves back, and all get the same certificate."""
         seen, is_over = [], threading.Event()
 
         def ask():
-            while not is_over.wait(0.05):
+            while not is_over.is_set():  # without a pause, so that the move meets a request
                 seen.append(self.client.certificate(WWW))
 
         (thread := threading.Thread(target=ask)).start()
@@ -70,7 +70,7 @@ class Site(Reader):
             is_over.set()
             thread.join()
         print(f"{len(seen)} requests, {seen.count(None)} failed")
-        assert seen.count(None) <= 1 and len(set(seen) - {None}) == 1
+        assert None not in seen and len(set(seen)) == 1
 
 
 @pytest.fixture
