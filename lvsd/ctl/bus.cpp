@@ -33,6 +33,18 @@ struct BusError {
     ~BusError() { sd_bus_error_free(&error); }
 };
 
+// The timeout of sd_bus_call() begins only after the handshake, for which it would wait minutes. Returns as sd-bus does.
+int finish_handshake(sd_bus* bus, std::uint64_t timeout_us) {
+    int r = timeout_us == 0 ? sd_bus_get_method_call_timeout(bus, &timeout_us) : 0;
+    while (r >= 0 && sd_bus_is_open(bus) > 0 && sd_bus_is_ready(bus) == 0) {
+        r = sd_bus_process(bus, nullptr);
+        if (r == 0) r = sd_bus_wait(bus, timeout_us);
+        if (r == 0) return -ETIMEDOUT;
+        if (r == -EINTR) r = 0;
+    }
+    return r;
+}
+
 }  // namespace
 
 Result<Connection> Connection::open_socket(const std::string& path) {
@@ -69,6 +81,7 @@ std::expected<MessagePtr, CallFailure> Connection::request(const char* method, c
     if (r >= 0 && fill) r = fill(raw);
     BusError error;
     sd_bus_message* reply = nullptr;
+    if (r >= 0) r = finish_handshake(bus_.get(), deadline_us);
     if (r >= 0) r = sd_bus_call(bus_.get(), raw, deadline_us, &error.error, &reply);
     if (r >= 0) return MessagePtr(reply);
     const std::string message = error.error.message != nullptr ? error.error.message : "";

@@ -3,6 +3,7 @@
 
 import json
 import re
+import signal
 import subprocess
 
 import pytest
@@ -96,6 +97,13 @@ def test_every_command_prints_one_document(director):
     for name, arguments in CHANGES.items():
         status, document = run(director, f"{name} {arguments}")
         assert isinstance(document["changed"], bool) and ("error" in document) == (status != 0), (name, document)
+
+
+def test_a_frozen_lvsd_is_a_timeout(director):
+    director.process.send(signal.SIGSTOP)
+    done = director.node.run(["env", "SYSTEMD_BUS_TIMEOUT=100ms", "lvsctl", "--socket", director.socket, "status", "--json"],
+                             check=False, timeout=30)
+    assert done.returncode == 1 and "timed out" in json.loads(done.stdout)["error"]
 
 
 def test_every_command_reports_wrong_usage_and_a_missing_lvsd(cluster):
