@@ -87,7 +87,14 @@ bool Arbiter::may_force(Time now, const IpAddress& address) const {
     return !is_served_elsewhere(now, address) || (may_be_revived && grants_.ends.contains(address));
 }
 
+// A director that was removed or replaced during a cut may still serve, and nobody asks for its promise.
+bool Arbiter::is_leased_to_stranger(Time now, const IpAddress& address) const {
+    const auto* holder = lease_.holder_of(address);
+    return holder != nullptr && !promises_.knows(holder->director) && now < lease_.answered() + kRecent + ttl_;
+}
+
 Time Arbiter::end_for(Time now, const IpAddress& address) const {
+    if (!grants_.ends.contains(address) && is_leased_to_stranger(now, address)) return {};
     auto reason = promises_.end_of(address);
     if (now >= promises_.bound_until(address, grants_.ends.contains(address))) {
         reason = std::max(reason, lease_.end_of(address));

@@ -23,6 +23,7 @@ public:
     Promises(Time now, DirectorId own) : own_(own), started_(now), stamp_(now) {}
     void set_directors(std::set<DirectorId> others) { others_ = std::move(others); }
 
+    [[nodiscard]] bool knows(DirectorId director) const { return others_.contains(director); }
     void begin_round(Time now);  // the next claims get a new stamp
     [[nodiscard]] Time stamp() const { return stamp_; }
     [[nodiscard]] peers::Vote claim(peers::Standing standing, std::vector<IpAddress> addresses) const;

@@ -70,6 +70,7 @@ private:
     [[nodiscard]] bool may_hold(const IpAddress& address) const;
     [[nodiscard]] peers::Standing standing_of(Time now, const IpAddress& address) const;
     [[nodiscard]] bool may_force(Time now, const IpAddress& address) const;
+    [[nodiscard]] bool is_leased_to_stranger(Time now, const IpAddress& address) const;
     [[nodiscard]] Time end_for(Time now, const IpAddress& address) const;
     void on_claim(Time now, DirectorId from, const peers::Vote& claim, Effects& out);
     void update_grants(Time now);

@@ -214,6 +214,7 @@ bool Reloader::decide(Time now, Reload& reload) {
         return true;
     }
     auto why = rollouts_.lost_update(now, reload);
+    if (why.empty()) why = rollouts_.objection_to_witness(reload);
     if (why.empty() && reload.plan.needs_force() && !reload.command.force)
         why = reload.plan.guard + "; to do it anyway: lvsctl apply --force";
     if (why.empty() && reload.part.revision != 0) why = rollouts_.objection_to(reload);

@@ -28,6 +28,12 @@ std::string absentees_text(const std::vector<cluster::MemberStatus>& members) {
     return out;
 }
 
+// Whether directors with these settings compete for the same lease.
+bool is_same_witness(const std::optional<model::Witness>& one, const std::optional<model::Witness>& other) {
+    if (!one || !other) return !one && !other;
+    return one->prefix == other->prefix && std::ranges::find_first_of(one->etcd, other->etcd) != one->etcd.end();
+}
+
 }  // namespace
 
 void Rollouts::reply(const Reload& reload, dbus::Answer answer) {
@@ -217,6 +223,17 @@ bool Rollouts::has_left(Time now, Reload& reload) const {
     part.is_finished |= cluster_.replica().epoch(part.coordinator) != part.epoch || now >= part.expires;
     return part.is_finished && reload.stage != Reload::Stage::probing &&
            (reload.stage != Reload::Stage::loading || reload.candidate);
+}
+
+// An absent member would go on with the former witness. And without its promise, a mistake in the new one is an outage.
+std::string Rollouts::objection_to_witness(const Reload& reload) const {
+    if (reload.command.force || is_same_witness(engine_.config().cluster.witness, reload.next(config_).cluster.witness))
+        return {};
+    const auto absentees = absentees_text(cluster_.replica().members());
+    if (absentees.empty()) return {};
+    return absentees +
+           "so a change of the witness can give two masters or none. Make sure that the absent directors "
+           "are switched off, and then run: lvsctl apply --partial --force";
 }
 
 // Why this director refuses the files of a rollout, although they are valid. Empty: it does not.

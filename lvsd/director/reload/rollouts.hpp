@@ -24,6 +24,8 @@ public:
     void record(Time now, const Reload& reload, std::string summary);  // a reload that is no rollout
     // Why the files would undo a configuration that they do not descend from. Empty: they would not, or they may.
     [[nodiscard]] std::string lost_update(Time now, const Reload& reload) const;
+    // Why the files must not change the witness now. Empty: they do not, or they may.
+    [[nodiscard]] std::string objection_to_witness(const Reload& reload) const;
 
     // Before a reload reads its files.
     [[nodiscard]] bool choose_files(Time now, Reload& reload);  // and its role; false: it is refused

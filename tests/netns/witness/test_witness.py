@@ -12,7 +12,7 @@ from dataclasses import replace
 
 import pytest
 
-from labkit.director import Member, wait_connected
+from labkit.director import Member, make_members, wait_connected
 from labkit.etcd import Authority, Etcd, witness_table
 from labkit.guides.networks import ONE_NETWORK, lan
 from labkit.guides.page import text_of
@@ -361,6 +361,37 @@ def test_three_directors(rig):
     cut(rig.cluster, *both_ways("d1", "d2", "d3", "s1"), *both_ways("d2", "d3"))
     wait_for(lambda: rig.trace.holders(VIP) in ({"d2"}, {"d3"}), 30, "one of the backups wins")
     rig.since = time.monotonic()
+    rig.assert_unmoved()
+
+
+@full
+def test_a_master_that_was_removed_during_a_cut_keeps_its_lease(rig):
+    rig.etcd.start()  # a removal changes the key, so the directors cannot share its file
+    first, second, _ = rig.directors = make_members(rig.cluster.with_role("director"), web() + witness_table(rig.etcd.url))
+    rig.settle()
+    cut(rig.cluster, *both_ways("d1", "d2", "d3"))
+    wait_alert(second, "witness")
+    second.lvsctl("cluster", "remove", "d1")
+    rig.assert_unmoved()
+    first.stop()
+    wait_for(lambda: rig.trace.holders(VIP) in ({"d2"}, {"d3"}), 30, "a member takes over")
+
+
+@full
+def test_another_witness_needs_all_members_or_force(rig):
+    first, second = rig.start()
+    second.stop()
+    wait_for(lambda: "connected" not in first.lvsctl("cluster").stdout.split(), 30, "the link has ended", 0.1)
+    dead = "http://10.77.0.12:2379"
+    for table in (witness_table(dead), witness_table(rig.etcd.url, more='prefix = "/other/"'), ""):
+        first.config.write_text(web() + rig.cluster_table + table)
+        for command in (["apply", "--partial"], ["reload"]):
+            assert "two masters or none" in first.refusal(*command)
+    first.accept(web() + rig.cluster_table + witness_table(rig.etcd.url, dead, more='ttl = "5s"'))
+    first.config.write_text(web() + rig.cluster_table)
+    first.lvsctl("apply", "--partial", "--force")
+    first.config.write_text(rig.config())
+    assert "two masters or none" in first.refusal("reload")
     rig.assert_unmoved()
 
 
