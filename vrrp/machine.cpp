@@ -20,11 +20,14 @@ Duration master_down_interval(Version version, Priority priority, Duration maste
 Machine::Machine(const Config& config)
     : config_(config), priority_(config.priority), master_interval_(config.interval) {}
 
+Duration Machine::wait_for_others() const {
+    return veto_.goes_last ? master_interval_ : Duration(0);
+}
 Duration Machine::skew() const {
-    return skew_time(config_.version, priority_, master_interval_);
+    return skew_time(config_.version, priority_, master_interval_) + wait_for_others();
 }
 Duration Machine::master_down() const {
-    return master_down_interval(config_.version, priority_, master_interval_);
+    return master_down_interval(config_.version, priority_, master_interval_) + wait_for_others();
 }
 
 void Machine::handle(Time now, const Input& input, Effects& out) {
@@ -311,7 +314,8 @@ void Machine::start_skew_timer(Time now, Reason reason) {
     if (ready_) return;  // the group waits for others; this member stays ready
     // The witness lets only one backup take over. So a much shorter time is enough to let the best one ask first.
     constexpr int kHaste = 16;
-    const auto wait = needs_grant() && reason == Reason::priority_zero ? skew() / kHaste : skew();
+    const bool hastens = needs_grant() && reason == Reason::priority_zero && !veto_.goes_last;
+    const auto wait = hastens ? skew() / kHaste : skew();
     const Time soon = now + wait;  // a repeated advert of priority 0 must not delay the takeover
     timer_ = timer_ ? std::min(*timer_, soon) : soon;
     down_reason_ = reason;

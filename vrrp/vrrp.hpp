@@ -376,6 +376,7 @@ struct Veto {
     Duration preemption{};      // a master of lower priority stays, unless it has a penalty
     bool is_strict = false;     // it stays with a penalty, too
     Duration preempt_notice{};  // a preemption first waits this long for the master to yield
+    bool goes_last = false;     // a takeover waits one more interval, so that any other backup comes first
     friend bool operator==(const Veto&, const Veto&) = default;
 };
 struct Yield {};     // step down without an advert of priority 0, which would call every backup
@@ -570,6 +571,7 @@ private:
     void start_announcing(Time now, std::size_t step);
     [[nodiscard]] Duration announced_at(std::size_t step) const;
     [[nodiscard]] Priority effective_priority() const;
+    [[nodiscard]] Duration wait_for_others() const;
     [[nodiscard]] Duration skew() const;
     [[nodiscard]] Duration master_down() const;
     [[nodiscard]] Duration regroup_delay() const;

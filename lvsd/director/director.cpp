@@ -182,6 +182,7 @@ void Director::derive(Time now, const Observed& observed) {
         routes_.derive(now, observed);
         routers_.derive(cluster_.is_stale());
         mastership_.set_behind(cluster_.is_stale().value);
+        mastership_.set_other_members(cluster_.other_members());
         mastership_.derive(now);
     }
     reloader_.derive();

@@ -41,6 +41,10 @@ bool lacks_pool(const Stance& one, const Stance& other) {
     return false;
 }
 
+bool has_fewer_pools(const Stance& one, const Stance& other) {
+    return lacks_pool(one, other) && !lacks_pool(other, one);
+}
+
 auto election_rank(const Stance& stance, cluster::DirectorId id) {
     return std::tuple(stance.reach, !stance.is_behind, stance.priority, id);
 }
@@ -99,7 +103,8 @@ bool Mastership::is_on() const {
 
 std::uint64_t Mastership::sources() const {
     return routers_.generation + reach_.generation + partners_.generation + is_behind_.generation +
-           drain_time_.generation + desired_.can_get_grants.generation + desired_.routers.generation;
+           other_members_.generation + drain_time_.generation + desired_.can_get_grants.generation +
+           desired_.routers.generation;
 }
 
 Deadline Mastership::deadline() const {
@@ -339,6 +344,21 @@ bool Mastership::update_plan(Time now, Group& group, const Others& others) const
     return best.wait == Duration{} || successor->last_seen >= group.planned + best.wait;
 }
 
+std::string Mastership::objection_to_switchover() const {
+    for (const auto& group : groups_) {
+        auto backups = others_in(group);
+        std::erase_if(backups, [](const Other& each) { return !each.stance->is_ready; });
+        const auto is_worse = [&group](const Other& each) { return has_fewer_pools(*each.stance, group.own); };
+        if (!group.own.is_master || backups.empty() || !std::ranges::all_of(backups, is_worse)) continue;
+        const auto& backup = backups.front();
+        for (std::size_t pool = 0; pool < group.config.pools.size(); ++pool)
+            if (is_unserved(backup.stance->unserved, pool) && !is_unserved(group.own.unserved, pool))
+                return fmt::format("{} reaches no server of {}; to move anyway: lvsctl failover {}",
+                                   backup.partner->name, group.config.pools[pool].service, group.config.first().router);
+    }
+    return {};
+}
+
 void Mastership::let_go(Time now, const std::string& router) {
     if (!leaving_.value.contains(router)) return;
     for (auto& group : groups_)
@@ -424,6 +444,16 @@ Time Mastership::defer_to_backup(Time now, Group& group, const Others& others) c
     return {};
 }
 
+// A director with a former key hears no stance. So if it is behind, it assumes that another backup is better.
+bool Mastership::goes_last(const Group& group, const Others& others) const {
+    const auto is_better = [&group](const Other& each) {
+        const auto& theirs = *each.stance;
+        return theirs.is_ready && !theirs.is_master && !theirs.is_behind && has_fewer_pools(group.own, theirs);
+    };
+    if (group.own.is_master || other_members_.value < 2) return false;
+    return group.own.is_behind || std::ranges::any_of(others, is_better);
+}
+
 vrrp::Veto Mastership::veto_preemption(Time now, Group& group, const Other* master) const {
     const auto& own = group.own;
     vrrp::Veto out;
@@ -437,7 +467,7 @@ vrrp::Veto Mastership::veto_preemption(Time now, Group& group, const Other* mast
     if (master != nullptr) {
         const auto& theirs = *master->stance;
         has_fallen = theirs.handicap > own.handicap;
-        if (theirs.pools != 0) group.is_worse = own.pools == 0 || (lacks_pool(own, theirs) && !lacks_pool(theirs, own));
+        if (theirs.pools != 0) group.is_worse = own.pools == 0 || has_fewer_pools(own, theirs);
         group.is_worse &= !theirs.is_behind;
         out.is_strict = elections_on(group.config, master->partner->lost) != 0 ||
                         (own.reach != Reach::unknown && own.reach < theirs.reach);
@@ -459,6 +489,7 @@ std::optional<vrrp::Veto> Mastership::veto_of(Time now, Group& group, const Othe
     out.takeover = std::max({now, group.defers_until, defer_to_backup(now, group, others)}) - now;
     const bool is_listening = master == others.end() && !group.own.is_master && now < *begun_ + kFirstListen;
     if (is_listening && out == vrrp::Veto{}) return std::nullopt;
+    out.goes_last = goes_last(group, others);
     return out;
 }
 

@@ -9,6 +9,7 @@
 //   - While a network is cut, all directors ask their neighbors on it (neighbors.hpp).
 //   - A master yields if motive_to_yield() lasts. It names its successor, which takes over at once.
 //   - If there are two masters, the worse one yields. Backups that cannot elect by adverts let the best one go first.
+//   - Of several backups, one that is behind or lacks servers goes last.
 //   - A backup does not preempt if it would yield again. After a yield it must also be as good as the master for a
 //     hold-down time, which doubles with each yield. Only a master that is cut off yields twice within that time.
 //   - A backup that asked to preempt, and then did not take over, must wait for its next attempt. That time doubles, too.
@@ -48,8 +49,11 @@ public:
     void on_reach(ReachRead read) { reach_.set(std::move(read)); }
     void on_partners(peers::Partners partners);
     void set_behind(bool is_behind) { is_behind_.set(is_behind); }  // then it does not preempt
-    void set_drain_time(Duration time) { drain_time_.set(time); }   // above 0, a backup asks before it preempts
+    void set_other_members(std::size_t count) { other_members_.set(count); }
+    void set_drain_time(Duration time) { drain_time_.set(time); }  // above 0, a backup asks before it preempts
 
+    // Why a service would lose its servers in a switchover. Empty: none would, as far as this director knows.
+    [[nodiscard]] std::string objection_to_switchover() const;
     // The routers of a planned move. Each stays master until let_go(), which takes its group along. Call derive() after it.
     [[nodiscard]] std::set<std::string> leaving() const { return leaving_.value; }
     void let_go(Time now, const std::string& router);
@@ -120,6 +124,7 @@ private:
     void accept_handover(Group& group, const Others& others);
     void defer_to_master(Time now, Group& group, const Others& others) const;
     [[nodiscard]] Time defer_to_backup(Time now, Group& group, const Others& others) const;
+    [[nodiscard]] bool goes_last(const Group& group, const Others& others) const;
     [[nodiscard]] vrrp::Veto veto_preemption(Time now, Group& group, const Other* master) const;
     [[nodiscard]] std::optional<vrrp::Veto> veto_of(Time now, Group& group, const Others& others) const;
     [[nodiscard]] std::set<IpAddress> director_addresses() const;
@@ -136,6 +141,7 @@ private:
     Versioned<std::vector<peers::Partner>> partners_;
     std::map<cluster::DirectorId, Time> last_seen_;
     Versioned<bool> is_behind_;
+    Versioned<std::size_t> other_members_;
     Versioned<Duration> drain_time_;
 
     std::vector<Group> groups_;

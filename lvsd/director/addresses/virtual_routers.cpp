@@ -119,6 +119,8 @@ void VirtualRouters::on_phase(Time now, Phase phase) {
 // A master sends its connections before it gives up its role.
 void VirtualRouters::run(Time now, const Call& call, const dbus::OverrideRouter& command) {
     const bool verifies = command.action == dbus::RouterAction::switchover;
+    if (const auto why = mastership_.objection_to_switchover(); verifies && !why.empty())
+        return out_.refuse(call.id, ErrorName::guarded, "this director stays master: " + why);
     const bool is_master =
         engine_.is_master(command.router, Family::ipv4) || engine_.is_master(command.router, Family::ipv6);
     if (verifies || (command.action == dbus::RouterAction::failover && is_master)) {

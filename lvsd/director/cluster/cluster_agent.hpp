@@ -52,6 +52,7 @@ public:
     [[nodiscard]] bool has_caught_up(Time now) const;  // with the other members, as far as it can
     // A member has a newer configuration than the one in force, or may have one. The routers then do not preempt.
     [[nodiscard]] const Versioned<bool>& is_stale() const { return is_stale_; }
+    [[nodiscard]] std::size_t other_members() const { return members_.value.size(); }
     [[nodiscard]] bool is_writing(Time now) const;  // files, or it is about to
     [[nodiscard]] bool is_history_stored(Time now) const;
     [[nodiscard]] const std::string& store_failure() const { return store_.failure.value; }  // empty: none

@@ -297,6 +297,44 @@ def test_routers_with_different_masters(site):
 
 
 @full
+def test_no_switchover_to_a_director_without_servers(site):
+    d1, d2 = site.start(web() + SERVICE)
+    site.separate("d2.1", "s1.0", network=1)
+    wait_for(lambda: "sees 0 of 1 servers" in d1.screen(), 30, "d1 knows it", interval=0.2)
+    site.stays(d1, seconds=1)
+    assert "d2 reaches no server of db" in d1.refusal("switchover")
+    d1.lvsctl("failover")
+    site.wait_master(d2)
+
+
+@full
+@pytest.mark.parametrize("fault", ["no servers", "old key"])
+def test_a_sick_director_lets_a_healthy_backup_go_first(site, fault):
+    d1, *healthy = site.start(web() + SERVICE, count=3)
+    d1.stop()
+    if fault == "no servers":
+        site.separate("d1.1", "s1.0", network=1)
+    else:
+        (key := site.cluster.directory / "old").touch(0o600)
+        key.write_text("o" * 64)
+        d1.config.write_text(web() + SERVICE + f'[cluster]\nkey_file = "{key}"\n')
+    wait_follows(d1.start())
+    wait_alert(d1, "has no server" if fault == "no servers" else "another key")
+    backup, master = sorted(healthy, key=lambda each: holds(each.node, VIP))
+    site.stays(master, seconds=2)
+    master.lvsctl("switchover")
+    assert site.holders() == [backup.node.name]
+    master.lvsctl("release")
+    site.stays(backup, seconds=2)
+    backup.die()
+    site.members.remove(backup)
+    site.wait_master(master)
+    assert instance(d1)["transitions"] == 0
+    master.stop()
+    site.wait_master(d1)
+
+
+@full
 def test_the_director_that_reaches_a_server_serves(site):
     d1, d2 = site.start(web() + SERVICE)
     site.separate("d1.1", "s1.0", network=1)

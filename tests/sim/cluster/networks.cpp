@@ -194,6 +194,12 @@ void World::try_dead_servers() {
 
 void World::try_dead_master() {
     auto& master = only_master();
+    if (const auto& sick = pick(delays_, hosts); hosts.size() == 3 && &sick != &master) {
+        say(&sick, "reaches no server");
+        without_servers = {sick.number};
+        recheck_all();
+        wait(12s);
+    }
     const auto role = master.routers.begin()->second.machine.role();
     say(&master, "loses power");
     master.downtime = 10s;
@@ -201,6 +207,9 @@ void World::try_dead_master() {
     const auto limit = vrrp::master_down_interval(vrrp::Version::v3, Priority::of(100), role.interval);
     wait(Time(role.last_sent.time_since_epoch()) + limit + (config_.cluster.witness ? 20ms : 5ms) - now);
     if (std::ranges::none_of(hosts, holds_address)) fail(master, "the cluster link delays a failover");
+    for (const auto& host : hosts)
+        if (holds_address(host) && without_servers.contains(host.number))
+            fail(host, "it has no servers, and takes over before a backup that has some");
 }
 
 void World::try_two_masters() {
