@@ -24,11 +24,11 @@ KVM_BOOT = 10  # seconds; a KVM that works needs about one
 
 # mitigations=off and nokaslr: nothing hostile runs here, and addresses in an oops stay comparable.
 # tsc=reliable: the emulated TSC is the host's; without it the kernel falls back to a clock that traps.
-# lsm=yama: without SELinux, whose netfilter hooks see every packet, and without AppArmor.
+# lsm: Landlock for the sandboxes of lvsd, but no SELinux, whose netfilter hooks see every packet, and no AppArmor.
 # loglevel=5: warnings, and with them what every CPU was doing when one of them is stuck.
 # oops=panic panic=-1: with QEMU's -no-reboot, a broken kernel ends the machine at once.
 KERNEL_COMMAND_LINE = ("loglevel=5 panic=-1 oops=panic mitigations=off nokaslr tsc=reliable no_timer_check "
-                       "random.trust_cpu=on nowatchdog audit=0 lsm=yama fstab=no systemd.gpt_auto=no net.ifnames=0")
+                       "random.trust_cpu=on nowatchdog audit=0 lsm=landlock,yama fstab=no systemd.gpt_auto=no net.ifnames=0")
 
 # norandmaps: QEMU translates a program again for each address it is loaded at; this makes a start twice as fast.
 # init_on_alloc=0: clearing every page is slow here. A machine that counts instructions keeps Debian's settings.
