@@ -86,7 +86,9 @@ void take_verdict(Time now, CheckSlot& slot, const Verdict& verdict) {
     const bool stays_ahead = slot.is_ahead && is_alive && claim == Claim::remembered;
     slot.is_ahead = !verdict.up && !verdict.is_assumed && (stays_ahead || (was_alive && claim >= Claim::own));
     slot.is_donor = has_obstacle ? slot.is_donor : finding.condition == ServerCondition::donor;
-    slot.is_unanswered = has_obstacle && (is_first || slot.is_unanswered) && claim != Claim::denied;
+    // A server that refuses the check is back after a failure. But a `query` that has failed may still fail.
+    const bool may_hide_failure = !is_first && !slot.is_unanswered && slot.wanted.check.params.contains("query");
+    slot.is_unanswered = has_obstacle && !may_hide_failure && claim != Claim::denied;
 
     const bool is_up = verdict.up || slot.is_ahead;
     if (is_up != (slot.state == Health::up)) slot.last_run.reset();

@@ -174,7 +174,7 @@ struct CheckSlot {
     bool wants_primary = false;
     bool is_ahead = false;  // `state` is up, while the checker still waits for `rise`
     bool is_donor = false;
-    bool is_unanswered = false;                                       // it has had an obstacle since its first run
+    bool is_unanswered = false;                                       // only an obstacle speaks against the server
     std::optional<Time> hurried;                                      // when the engine last made it run at once
     std::map<std::pair<std::uint64_t, std::size_t>, Service*> users;  // by serial and index
 };

@@ -114,6 +114,20 @@ TEST_F(Found, TheStoredPrimaryServesBehindAnObstacleUntilItIsGone) {
     EXPECT_EQ(status().state, ServiceState::down);
 }
 
+TEST_F(Found, ANamedPrimaryReturnsBehindAnObstacleUnlessAQueryHasFailed) {
+    for (const bool has_query : {false, true}) {
+        of.servers[0].checks = {tcp_check(8008), tcp_check(80)};
+        if (has_query) of.servers[0].checks[1].params["query"] = std::string("select 1");
+        configure("primary");
+        finds(0, true, {Is::fine, Says::primary, model::RoleSource::manager}, Role::primary);
+        const auto login = status().servers[0].checks[1];
+        engine.on_verdict(now, login, {false, "why", {}, false, Role::unknown, {Is::unfit}}, changes);
+        EXPECT_EQ(status().servers[0].state, ServerState::down);
+        engine.on_verdict(now, login, {false, "why", {}, false, Role::unknown, {Is::login_refused}}, changes);
+        EXPECT_EQ(status().servers[0].state, has_query ? ServerState::down : ServerState::up);
+    }
+}
+
 TEST_F(Found, ADonorServesOnlyIfNoNodeIsSynced) {
     start();
     finds(1, false, {Is::gone});
