@@ -40,7 +40,9 @@ Verdict Session::examine() {
     auto verdict = plan_.examine(*connection_, timeout_);
     if (!verdict) {
         if (verdict.error().kind != Failure::Kind::error) connection_.reset();
-        return plan_.verdict_of(verdict.error());
+        auto failed = plan_.verdict_of(verdict.error());
+        // A connection keeps the rights that it had at its login, so the refusal of a new one is the later news.
+        return refusal_ && is_obstacle(failed.finding.condition) ? *refusal_ : failed;
     }
     is_member_ = plan_.demands_group || verdict->finding.source == RoleSource::manager;
     if (!refusal_ || verdict->outcome != Outcome::ok) return *std::move(verdict);

@@ -18,6 +18,8 @@ using Tables = std::map<std::string, std::vector<std::vector<std::string>>>;  //
 struct FakeConnection final : Connection {
     explicit FakeConnection(const Tables& of) : tables(of) {}
     Answer<Rows> query(const std::string& text) override {
+        if (tables.contains("error"))
+            return std::unexpected(Failure{Failure::Kind::error, "", tables.at("error")[0][0]});
         for (const auto& [part, values] : tables)
             if (text.contains(part)) return Rows{.values = values};
         return std::unexpected(Failure{});
@@ -56,6 +58,14 @@ TEST(Sql, AFullServerStillSaysItsRoleOnTheOldConnection) {
     EXPECT_EQ(server.logins, 2);
     server.refusal->code = "57P03";  // it shuts down, and waits for the old connection
     EXPECT_EQ(server.at(20s), Finding{ServerCondition::unfit});
+}
+
+TEST(Sql, AnOldConnectionDoesNotHideABlock) {
+    FakeServer server("mysql");
+    server.tables["error"] = {{"1820"}};
+    EXPECT_EQ(server.at(0s).condition, ServerCondition::login_refused);
+    server.refusal = Failure{Failure::Kind::error, "", "1129"};
+    EXPECT_EQ(server.at(10s).condition, ServerCondition::blocked);
 }
 
 TEST(Sql, LoginsThatTheServerCountsBecomeRare) {
