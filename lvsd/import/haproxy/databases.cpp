@@ -78,8 +78,28 @@ void translate_agent(Proxy& backend, const Scope& scope) {
     }
 }
 
-// Without `option allbackups`, HAProxy uses only the first backup that is up.
+// Some sites let pg_hba.conf reject one user on the primary and another on the replicas.
+void explain_login(const Proxy& backend, const Scope& scope) {
+    const auto user = lower(check_value<std::string>(backend, "user"));
+    const auto place = backend.head->place;
+    if (backend.check.kind == "mysql" && user.empty())
+        scope.warn(place,
+                   "the check `mysql` logs in, so every server is down until it has the account lvsd; see the guide "
+                   "databases.md");
+    if (backend.check.kind != "postgres") return;
+    const std::string text =
+        "the check `postgres` needs the database postgres, and a server that begins to reject its user stays up; to "
+        "find the primary, see `role` in the guide databases.md";
+    for (const auto* role : {"primary", "master", "standby", "replica", "slave"})
+        if (user.contains(role)) return scope.warn(place, text);
+    scope.note(place, text);
+}
+
+// Without `option allbackups`, HAProxy uses only the first backup that is up. Without `maxconn`, `balance first` uses
+// only the first server.
 bool uses_one_at_a_time(const Proxy& backend) {
+    const auto has_limit = [](const Server& each) { return each.server.upper_threshold != 0; };
+    if (backend.balances_first != nullptr && std::ranges::none_of(backend.servers, has_limit)) return true;
     const auto backups = std::ranges::count_if(backend.servers, &Server::is_backup);
     const auto others = std::ssize(backend.servers) - backups;
     return backups != 0 && others <= 1 && (backups == 1 || !backend.uses_all_backups);
@@ -90,6 +110,7 @@ bool uses_one_at_a_time(const Proxy& backend) {
 Proxy with_database_check(Proxy backend, const File& file, const Scope& scope) {
     translate_redis(backend, file, scope);
     translate_agent(backend, scope);
+    explain_login(backend, scope);
     return backend;
 }
 

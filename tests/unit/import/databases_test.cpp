@@ -112,7 +112,16 @@ TEST(HaproxyDatabases, TheVotesOfSentinelsBecomeOneCheck) {
         expect_keys(toml, {"UNSAFE"}, {"master_name"});
 }
 
+TEST(HaproxyDatabases, ALoginThatActsDifferentlyGetsALook) {
+    expect_keys(database("3306", "option mysql-check"), {"LOOK: the check `mysql` logs in"}, {});
+    expect_keys(database("3306", "option mysql-check user haproxy"), {});
+    expect_keys(database("5432", "option pgsql-check user primaryuser"), {"LOOK: the check `postgres`"}, {});
+    expect_keys(database("5432", "option pgsql-check user haproxy"), {"needs the database postgres"});
+}
+
 TEST(HaproxyDatabases, GaleraHasOneWriter) {
+    expect_keys(database("3306", "balance first"), {kOne, "failback = true"}, {"is left out"});
+    expect_keys(database("3306 maxconn 9", "balance first"), {"LOOK"}, {kOne});
     const std::string sticks = "option httpchk\nstick-table type ip size 1\nstick on dst\n";
     for (const auto* server : {"3306 port 9200", "3306 port 9200 backup"})
         expect_keys(database(server, sticks + "frontend more\nbind :5001\ndefault_backend db", "backup"), {kOne},
