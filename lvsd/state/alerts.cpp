@@ -277,12 +277,17 @@ private:
     // The routes of a service can lead to different clusters.
     void check_primaries(const Service& service) {
         std::vector<std::string> primaries;
-        for (const auto& server : service.servers)
-            if (server.is_primary && !server.is_sorry) primaries.push_back(to_string(server.address));
+        std::string doubt;
+        for (const auto& server : service.servers) {
+            if (!server.is_primary || server.is_sorry) continue;
+            primaries.push_back(to_string(server.address));
+            if (!server.obstacle.empty())
+                doubt = fmt::format("; but {} cannot be checked, so it may have lost the role", primaries.back());
+        }
         if (primaries.size() < 2 || !service.routes.empty() || !count(AlertKind::two_primaries)) return;
         add(AlertKind::two_primaries, {},
             fmt::format("{} servers of {} say that they are the primary", primaries.size(), service.name),
-            fmt::format("{} and {} pass the check of the role", primaries[0], primaries[1]),
+            fmt::format("{} and {} pass the check of the role{}", primaries[0], primaries[1], doubt),
             fmt::format("lvsctl status {}  # then stop the wrong one, or make it a replica", service.name));
     }
 
