@@ -124,10 +124,36 @@ void Primaries::reinstate(Time now, const engine::ServerId& server) {
     read_items(now);
 }
 
+// The choice cannot move to a successor that is drained or in maintenance. But a replica that was promoted beside a
+// working primary is no successor: operators do that to try an upgrade.
+void Primaries::depose_for_unused(Time now, const engine::ServiceStatus& service,
+                                  const std::set<engine::ServerId>& were_replicas) {
+    const auto* primary = service.primary == service.choice ? status_at(service, service.choice->server) : nullptr;
+    if (primary == nullptr || primary->deposed_by || primary->seen_as_replica) return;
+    const auto& name = service.config->name;
+    const bool answers = primary->claim >= engine::Claim::own || !primary->obstacle.empty();
+    const bool has_failed = !primary->is_healthy && primary->claim != engine::Claim::none;
+    for (const auto& other : service.servers) {
+        if (&other == primary || other.is_sorry || other.is_leaving) continue;
+        const engine::ServerId id{name, other.address};
+        if (!other.seen_as_replica && !were_replicas.contains(id)) continue;
+        const bool is_promoted = other.claim >= engine::Claim::own;
+        if (is_promoted && answers) continue;
+        if (is_promoted && has_failed) {
+            const auto target = ref_of(engine_, {name, primary->address}, service.choice->host);
+            replica_.overrides().add(now, DeposedServer{target, other.address});
+            return;
+        }
+        replicas_.insert(id);
+    }
+}
+
 void Primaries::depose(Time now, const std::vector<Authority>& authorities) {
+    const auto were_replicas = std::exchange(replicas_, {});
     for (const auto& [name, follows_master] : authorities) {
         const auto& service = *engine_.service(name);
         if (!service.choice) continue;
+        if (!follows_master) depose_for_unused(now, service, were_replicas);
         if (follows_master && replica_.key().empty()) reinstate(now, {name, service.choice->server});
         const auto* chosen = status_at(service, service.choice->server);
         if (chosen == nullptr || chosen->deposed_by || chosen->role != engine::Role::primary) continue;

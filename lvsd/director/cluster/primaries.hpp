@@ -17,6 +17,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -56,12 +57,15 @@ private:
     };
     void inherit_marks(Time now, const engine::ServiceStatus& service);
     void read_items(Time now);  // gives the engine the marks, if the items have changed
+    void depose_for_unused(Time now, const engine::ServiceStatus& service,
+                           const std::set<engine::ServerId>& were_replicas);
 
     cluster::Replica& replica_;
     engine::Engine& engine_;
     engine::Changes& changes_;
     std::map<engine::ServerId, Mark> marks_;  // only those of configured servers
     std::optional<std::uint64_t> read_;       // the generation of the items in `marks_`; absent: read them again
+    std::set<engine::ServerId> replicas_;     // the servers whose promotion would depose a failed primary
     std::vector<events::Event> events_;
 };
 

@@ -133,3 +133,51 @@ def test_a_primary_without_select_one_gets_a_warning(cluster, select):
     director = Director(cluster["d1"], CONFIG.replace('"one"', f'"{select}"'))
     done = director.node.run(["lvsd", "--check", "--config", director.config])
     assert ("a former primary" in done.stderr) == (select == "all"), done.stderr
+
+
+@pytest.mark.parametrize("is_promoted", [True, False], ids=["promoted", "detached"])
+def test_a_server_in_maintenance_deposes_only_a_primary_that_failed_before(cluster, is_promoted):
+    s1, s2 = cluster["s1"], cluster["s2"]
+    first, _ = redis(s1), redis(s2, "--replicaof", s1.address(), "6379")
+    director = Director(cluster["d1"], CONFIG).start()
+    wait_states(director, "up standby")
+    lvsctl(director, "maintenance", "db/10.77.0.12:6379")
+    if not is_promoted:
+        s2.run(["redis-cli", "replicaof", "no", "one"])
+        wait_for(lambda: "2 servers of db say" in director.log(), 30, "the log has the alert")
+    first.stop()
+    wait_states(director, "down maintenance")
+    s2.run(["redis-cli", "replicaof", "no", "one"])
+    wait_for(lambda: director.status()["services"][0]["servers"][1]["checks"][0]["state"] == "up", 30, "s2 claims the role")
+    redis(s1)
+    wait_alert(director, "two-primaries")
+    assert writes(director) != is_promoted
+
+
+def test_the_manager_brings_back_a_primary_that_refuses_the_login(cluster):
+    s1 = cluster["s1"]
+    s1.start("agent", [sys.executable, "-m", "http.server", "-d", s1.directory, "8008"])
+    first = redis(s1)
+    times = 'interval = "200ms", timeout = "10s"'
+    checks = (f'checks = [{{ kind = "http", port = 8008, role = "primary", cluster_manager = true, {times} }},\n'
+              f'{{ kind = "redis", user = "lvsd", password_file = "{s1.directory}/password", {times} }}]\n')
+    (s1.directory / "password").touch(0o600)
+    (s1.directory / "password").write_text("word")
+    s1.run(["redis-cli", "acl", "setuser", "lvsd", "on", ">word", "+ping"])
+    director = Director(cluster["d1"], CONFIG.partition("check =")[0] + checks).start()
+    wait_states(director, "up down")
+    first.stop()
+    wait_states(director, "down down")
+    redis(s1)  # without the account
+    wait_alert(director, "check-refused")
+    wait_for(lambda: writes(director), 30, "s1 takes writes", interval=0.3)
+
+
+def test_the_alert_tells_a_remembered_role_from_a_claim(cluster):
+    redis(cluster["s1"])
+    director = Director(cluster["d1"], CONFIG).start()
+    wait_states(director, "up down")
+    cluster["s1"].run(["redis-cli", "config", "set", "requirepass", "word"])
+    wait_alert(director, "check-refused")
+    redis(cluster["s2"])
+    assert "10.77.0.11:6379 cannot be checked" in wait_alert(director, "two-primaries")["detail"]
