@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Who may use a file, and how a new file gets the permissions of the one that it will replace. The functions block.
+// The permissions of a file, and how a new file gets those of the one that it will replace. The functions block.
 #pragma once
 
 #include <sys/stat.h>
