@@ -20,7 +20,9 @@ public:
 
     std::string run() {
         if (seed_ % kCutsEvery == 5)
-            if (auto failure = attempt_cuts(); !failure.empty()) return failure;
+            if (auto failure = attempt_apart(&World::run_cuts, with_transcript_); !failure.empty()) return failure;
+        if (has_snapshots(seed_))
+            if (auto failure = attempt_apart(&World::run_restore, with_transcript_); !failure.empty()) return failure;
         if (!with_transcript_) return attempt(actions_, false);
         if (!attempt(actions_, false).empty()) shrink();
         return attempt(actions_, true);
@@ -30,7 +32,8 @@ public:
 
 private:
     std::string attempt(const std::vector<Action>& actions, bool with_transcript) {
-        if (auto failed = has_key(seed_) ? attempt_database(actions, with_transcript) : ""; !failed.empty())
+        const auto before_database = [&](World& each) { Database(each, seed_).run(actions); };
+        if (auto failed = has_key(seed_) ? attempt_apart(before_database, with_transcript) : ""; !failed.empty())
             return failed;
         World world(seed_, with_transcript);
         std::string failure;
@@ -43,21 +46,11 @@ private:
         return failure.empty() && seed_ % kTwinEvery == 0 ? compare_twins(actions, with_transcript) : failure;
     }
 
-    std::string attempt_cuts() {
-        World world(seed_, with_transcript_);
-        try {
-            world.run_cuts();
-        } catch (const Failure& found) {
-            transcript_ = std::move(world.transcript);
-            return found.what;
-        }
-        return {};
-    }
-
-    std::string attempt_database(const std::vector<Action>& actions, bool with_transcript) {
+    // Runs a further history in a world of its own. Returns its failure; empty: there is none.
+    std::string attempt_apart(const std::function<void(World&)>& history, bool with_transcript) {
         World world(seed_, with_transcript);
         try {
-            Database(world, seed_).run(actions);
+            history(world);
         } catch (const Failure& found) {
             transcript_ = std::move(world.transcript);
             return found.what;

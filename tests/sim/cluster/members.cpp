@@ -182,10 +182,12 @@ void World::order_everywhere(Host& host, const ServerName& name, dbus::OverrideS
 // A director that was away gets the drains before its routers start.
 void World::check_returned(Host& host, Time started) {
     if (is_partitioned || partition_changed_ + 5s > started || is_slow_link_ || has_local_overrides_) return;
+    if (host.is_clone) return;  // it must not talk to the members
     for (const auto& [name, given] : drains_)
         for (const auto& other : hosts)
-            if (&other != &host && other.daemon && other.daemon->is_idle() && other.daemon->started() < started &&
-                other.key == host.key && given + 1s < started && admin_of(other, name) && !admin_of(host, name) &&
+            if (&other != &host && !other.is_clone && other.daemon && other.daemon->is_idle() &&
+                other.daemon->started() < started && other.key == host.key && given + 1s < started &&
+                admin_of(other, name) && !admin_of(host, name) &&
                 other.daemon->desired().files->bundle->hash == host.daemon->desired().files->bundle->hash)
                 fail(host, "it may become master without the drain of " + name.second);
 }

@@ -15,6 +15,18 @@ Host::Image image_of(const Host& host) {
             host.certificates};
 }
 
+void restore(Host& host, const Host::Image& image) {
+    host.files = image.files;
+    host.store = image.store;
+    host.handoff = image.handoff;
+    host.certificates = image.certificates;
+    host.past = image.past;
+    host.firm = host.newest = 0;
+    host.before_edit.reset();
+    host.may_have_lost_state = true;
+    host.holds.clear();
+}
+
 // A new installation that has not met a member applies only for itself, which needs the same cure.
 bool has_fork(const Host& host) {
     const auto status = host.daemon->status();
@@ -52,15 +64,7 @@ void World::replace_disk(Host& host, Random& random) {
         host.snapshot = image;
         ++host.installations;
     }
-    host.files = image.files;
-    host.store = image.store;
-    host.handoff = image.handoff;
-    host.certificates = image.certificates;
-    host.past = image.past;
-    host.firm = host.newest = 0;
-    host.before_edit.reset();
-    host.may_have_lost_state = true;
-    host.holds.clear();
+    restore(host, image);
     served_.clear();
     forget_overrides([](const ServerName&) { return true; });
 }
@@ -95,6 +99,57 @@ void World::resolve_forks() {
     say(&*forked, "resolves the fork");
     forked->daemon->command(dbus::Apply{files->text, true});
     wait(25s);
+}
+
+// ---- one restore beside a healthy director ----------------------------------------------------------------
+
+void World::apply_new_files(Host& host) {
+    const auto files = add_files(parsed(config_));
+    other_files[files->text] = files;
+    host.daemon->command(dbus::Apply{files->text, true});
+    wait(15s);
+    if (host.files->hash != files->hash) fail(host, "the apply of " + files->text + " fails");
+}
+
+// The director starts without the others, and an operator goes back there.
+void World::roll_back_apart(Host& host) {
+    had_partition_ = is_partitioned = may_fork_ = true;
+    on_partition();
+    wait(15s);
+    host.daemon->command(dbus::Rollback{.rollout = {.scope = dbus::Scope::partial, .user = "rollback"}});
+    wait(10s);
+    is_partitioned = false;
+    on_partition();
+}
+
+// Random actions rarely come in this order.
+void World::run_restore() {
+    play({});
+    auto& healthy = hosts.front();
+    auto& restored = hosts.back();
+    apply_new_files(healthy);
+    const auto name = name_of(config_.services.front(), config_.services.front().servers.front());
+    disturbed_.insert(config_.services.front().servers.front().address.address);
+    order_everywhere(healthy, name, {config_.services.front().name + '/' + name.second, dbus::ServerAction::drain},
+                     true);
+    wait(5s);
+    const auto snapshot = image_of(restored);
+    apply_new_files(healthy);
+    const auto newest = healthy.files->hash;
+
+    restored.downtime = delay(5s);
+    restored.clock_error = std::chrono::hours(delays_.between(-48, 48));
+    lose_power(restored);
+    restore(restored, snapshot);
+    served_.clear();
+    const bool forks = delays_.chance(50);
+    if (forks) roll_back_apart(restored);
+    wait(45s);
+
+    if (healthy.files->hash != newest) fail(healthy, "it takes the files of a restored director");
+    if (!forks && restored.files->hash != newest) fail(restored, "it does not catch up");
+    if (has_fork(healthy) != forks) fail(healthy, forks ? "the fork is no alert" : "it reports a fork");
+    check_same_overrides();
 }
 
 // ---- rules ------------------------------------------------------------------------------------------------

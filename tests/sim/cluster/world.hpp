@@ -444,6 +444,7 @@ public:
     void check_written(Host& host, const cluster::Blob& files);
 
     // snapshots.cpp
+    void run_restore();  // in place of run()
     void check_history(Host& host, const cluster::Store& store);
     void check_preemption(Host& host, const director::DesiredRouters& routers);
 
@@ -557,6 +558,8 @@ private:
 
     // snapshots.cpp
     void age_machines();
+    void apply_new_files(Host& host);
+    void roll_back_apart(Host& host);
     void replace_disk(Host& host, Random& random);
     void join_clones();
     void note_revision(const Host& host, const cluster::History::Entry& entry);
