@@ -178,6 +178,26 @@ void Database::fail_over(Random& random) {
     if (random.chance(50)) restart_primary();
 }
 
+// The former primary is back before its successor may take clients.
+void Database::fail_over_to_unused(Random& random) {
+    const auto next = pick_replica(random);
+    const auto order = [&](dbus::ServerAction action) {
+        world_.hosts.front().daemon->command(dbus::OverrideServer{to_string(database_at(next)), action});
+    };
+    world_.say(nullptr, "the primary dies; next, in maintenance: " + to_string(database_at(next)));
+    order(dbus::ServerAction::maintenance);
+    auto& former = servers_[primary_];
+    former.condition = ServerCondition::gone;
+    world_.wait(std::chrono::seconds(random.between(2, 6)));
+    primary_ = next;
+    servers_[next].is_writable = true;
+    world_.wait(8s);
+    former.is_deposed = true;
+    former.condition = ServerCondition::fine;
+    world_.wait(5s);
+    order(dbus::ServerAction::enable);
+}
+
 void Database::switch_over(Random& random) {
     const auto next = pick_replica(random);
     world_.say(nullptr, "switchover to " + to_string(database_at(next)));
@@ -268,7 +288,8 @@ void Database::run(const std::vector<Action>& actions) {
     for (std::size_t i = 0; i < std::min(actions.size(), kDatabaseActions); ++i) {
         Random random(actions[i].seed);
         const auto kind = random.between(0, 9);
-        if (kind <= 2) fail_over(random);
+        if (kind <= 1) fail_over(random);
+        if (kind == 2) fail_over_to_unused(random);
         if (kind == 3) switch_over(random);
         if (kind == 4) reinstate(random);
         if (kind == 5) make_replicas();

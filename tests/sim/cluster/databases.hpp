@@ -43,6 +43,7 @@ private:
     void await_directors();
 
     void fail_over(Random& random);
+    void fail_over_to_unused(Random& random);
     void switch_over(Random& random);
     void restart_primary();
     void reinstate(Random& random);
