@@ -14,6 +14,7 @@
 #include "netns.h"
 #include "packet/nf_hooks.h"
 #include "sync/daemon.h"
+#include "sync/master.h"
 #include "table/dest.h"
 #include "table/service.h"
 
@@ -78,6 +79,7 @@ static int __net_init lvs_net_init(struct net *net)
 	get_random_bytes(&ns->key, sizeof(ns->key));
 	xa_init(&ns->service_ids);
 	ns->changed = lvs_event_changed;
+	ns->sync_ops = &lvs_master_ops;
 	ns->failed = lvs_event_failed;
 	ns->health.burst = 1;
 	ns->health.pause = HZ;

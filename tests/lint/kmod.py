@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The layers of the kernel module: each folder of ipvs/kmod is one, and LAYERS has their order.
 
-- A file includes and uses only its own layer and lower ones. A higher layer is reached through its hooks.h alone.
+- A file includes and uses only its own layer and lower ones. A higher layer is reached through its hooks.h alone,
+  and only from the layers in HOOKS_FOR.
 - There is no circle of files. A .c file and its header count as one. They depend on the headers that they include, and on
   the files that define what they use. An inline function counts as all that it uses. Calls through a pointer are free.
 - A .c file declares what it exports in its own header or in the hooks.h of its folder.
@@ -23,6 +24,9 @@ FOLDER = Path("ipvs/kmod")
 # The lowest first. A file outside the folders is a layer of its own.
 LAYERS = ("uapi", "lib", "sched", "table", "conn", "packet", "fastpath", "late", "helper", "sync", "vrrp_tx", "ctl", "netdev",
           "netns", "main", "xt_ipvs")
+# The lower layers that may use a hooks.h. Each entry allows a circle of folders, so think twice before you add one.
+HOOKS_FOR = {"packet": {"table", "conn"}, "fastpath": {"table", "conn", "packet"}, "late": {"packet", "fastpath"},
+             "helper": {"packet", "fastpath"}}
 NO_LAYERS = ("compat", "stubs")
 # These headers declare for a file of another name.
 DECLARES_FOR = {"helper/app.h": "helper/helper.c", "sched/sched.h": "sched/"}
@@ -101,6 +105,8 @@ def check_layers(module: Module) -> list[str]:
             home = module.home[word]
             if layer(home) > layer(name) and not module.declares(hooks_of(home), word):
                 problems.append(f"{FOLDER / name}: uses {word} of {home}, which is in a higher layer and not in {hooks_of(home)}")
+            elif layer(home) > layer(name) and layer_name(name) not in HOOKS_FOR.get(layer_name(home), ()):
+                problems.append(f"{FOLDER / name}: uses {word} of {home}, which makes a circle of folders; see HOOKS_FOR")
     return problems
 
 
@@ -151,15 +157,15 @@ def function(name: str, body: str = "", static: bool = False) -> str:
 
 
 GOOD_TREE = {
-    "Kbuild": "ip_vs-y := lib/htable.o $(addprefix table/,dest.o \\\n\tservice.o) sync/master.o sync/daemon.o\n",
+    "Kbuild": "ip_vs-y := lib/htable.o $(addprefix table/,dest.o \\\n\tservice.o) packet/xmit.o sync/daemon.o\n",
     "lib/htable.h": "void lvs_scan(void);\n" + function("lvs_next", "lvs_scan();", static=True),
     "lib/htable.c": '#include "lib/htable.h"\n' + function("lvs_scan"),
     "table/dest.h": "extern int lvs_dests;\n",
     "table/dest.c": '#include "lib/htable.h"\n/* See lvs_start(). */\nint lvs_dests __read_mostly;\n',
     "table/service.h": "void lvs_add(void);\n" + function("lvs_add_twice", "lvs_add();", static=True),
-    "table/service.c": '#include "sync/hooks.h"\n' + function("lvs_add", "lvs_next(lvs_dests); lvs_changed();"),
-    "sync/hooks.h": "void lvs_changed(void);\n",
-    "sync/master.c": '#include "sync/hooks.h"\n' + function("lvs_changed"),
+    "table/service.c": '#include "packet/hooks.h"\n' + function("lvs_add", "lvs_next(lvs_dests); lvs_changed();"),
+    "packet/hooks.h": "void lvs_changed(void);\n",
+    "packet/xmit.c": '#include "packet/hooks.h"\n' + function("lvs_changed"),
     "sync/daemon.h": "void lvs_start(void);\n",
     "sync/daemon.c": function("lvs_start", "lvs_lookup();") + function("lvs_lookup", static=True),
     "compat/probes/ONE.c": "",
@@ -169,11 +175,12 @@ GOOD_TREE = {
 PLANTED = [
     ("table/dest.c", function("lvs_x", "lvs_start();", static=True), "dest.c: uses lvs_start of sync/daemon.c"),
     ("lib/htable.c", "static void (*f)(void) = lvs_start;\n", "htable.c: uses lvs_start"),
+    ("lib/htable.c", function("lvs_x", "lvs_changed();", static=True), "makes a circle of folders"),
     ("lib/htable.h", '#include "sync/daemon.h"\n', "includes sync/daemon.h, which is in a higher layer"),
     ("table/dest.c", '#include "dest.h"\n', "includes dest.h, which is no path"),
     ("table/dest.c", function("lvs_x", "lvs_add_twice();", static=True), "a circle of files"),
     ("table/dest.h", '#include "table/service.h"\n', "a circle of files"),
-    ("sync/master.c", function("lvs_x", "lvs_add();", static=True), "a circle of files"),
+    ("packet/xmit.c", function("lvs_x", "lvs_add();", static=True), "a circle of files"),
     ("table/dest.c", function("lvs_x"), "lvs_x is neither static nor declared in table/dest.h"),
     ("table/dest.c", function("lvs_dest_look", static=True), "lvs_dest_look() is vague"),
     ("table/new.c", "", "table/new.c: Kbuild does not name it"),

@@ -18,7 +18,6 @@
 #include "conn/slab.h"
 #include "conn/timer.h"
 #include "fastpath/hooks.h"
-#include "sync/hooks.h"
 #include "table/dest.h"
 #include "table/health.h"
 #include "table/route.h"
@@ -163,7 +162,7 @@ void lvs_conn_expire(struct lvs_conn *cp)
 	if (over)
 		lvs_conn_destroy(cp);
 	else if (has_lasted && lvs_sync_is_master(cp->ns))
-		lvs_sync_used(cp);
+		cp->ns->sync_ops->used(cp);
 }
 
 bool lvs_conn_evict(struct lvs_conn *cp)
@@ -343,7 +342,7 @@ noinline void lvs_conn_move_gate(struct lvs_conn *cp, u32 ack)
 {
 	WRITE_ONCE(lvs_conn_gate(cp)->seq, ack);
 	if (lvs_sync_is_master(cp->ns))
-		lvs_sync_gate_moved(cp);
+		cp->ns->sync_ops->gate_moved(cp);
 }
 
 static bool lvs_state_assures(u8 proto, u8 state, enum lvs_dir dir)
@@ -401,7 +400,7 @@ static noinline void lvs_conn_change(const struct lvs_ctx *x, struct lvs_conn *c
 	if (cp->control && lvs_state_assures(cp->proto, state, dir))
 		lvs_assure(cp->control);
 	if (lvs_sync_is_master(x->ns))
-		lvs_sync_changed(cp, old, state);
+		cp->ns->sync_ops->changed(cp, old, state);
 }
 
 /* Sets the state of a connection whose server has answered another director, or late binding. */
@@ -447,7 +446,7 @@ static noinline void lvs_conn_lasts_half_closed(struct lvs_conn *cp)
 	spin_lock_bh(&cp->lock);
 	WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_YOUNG);
 	spin_unlock_bh(&cp->lock);
-	lvs_sync_changed(cp, LVS_TCP_ESTABLISHED, LVS_TCP_FIN_WAIT);
+	cp->ns->sync_ops->changed(cp, LVS_TCP_ESTABLISHED, LVS_TCP_FIN_WAIT);
 }
 
 void lvs_conn_packet(const struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir dir)
@@ -472,7 +471,7 @@ void lvs_conn_packet(const struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir 
 		if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_YOUNG) && state == LVS_TCP_FIN_WAIT &&
 		    cp->packets >= HZ / LVS_LASTUSE_STEP)
 			lvs_conn_lasts_half_closed(cp);
-		lvs_sync_used(cp);
+		cp->ns->sync_ops->used(cp);
 	}
 }
 

@@ -21,7 +21,6 @@
 #include "helper/control_stream.h"
 #include "helper/helper.h"
 #include "helper/hooks.h"
-#include "sync/hooks.h"
 #include "table/stats.h"
 
 enum { LVS_PORT_TRIES = 16 };
@@ -371,6 +370,6 @@ bool lvs_helper_reply(struct lvs_ctx *x, struct lvs_conn *cp)
 	}
 	spin_unlock_bh(&t->lock);
 	if (after.delta != before.delta && lvs_sync_is_master(x->ns))
-		lvs_sync_seqadj_changed(cp);
+		x->ns->sync_ops->seqadj_changed(cp);
 	return ok;
 }

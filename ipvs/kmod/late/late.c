@@ -30,7 +30,6 @@
 #include "packet/retry.h"
 #include "packet/segment.h"
 #include "packet/source.h"
-#include "sync/hooks.h"
 #include "table/dest.h"
 #include "table/health.h"
 #include "table/route.h"
@@ -128,7 +127,7 @@ static void lvs_turn_end(struct lvs_turn *t)
 	spin_unlock(&t->bucket->lock);
 	/* Synchronise the connection to other directors before the server can answer. */
 	if (t->bound && lvs_sync_is_master(t->late->ns))
-		lvs_sync_changed(t->bound, LVS_TCP_SYN_RECV, LVS_TCP_ESTABLISHED);
+		t->late->ns->sync_ops->changed(t->bound, LVS_TCP_SYN_RECV, LVS_TCP_ESTABLISHED);
 	while ((skb = __skb_dequeue(&t->out)))
 		lvs_segment_send(t->late->ns->net, t->af, skb);
 	dst_release(t->routes[0]);

@@ -12,7 +12,6 @@
 #include "packet/retry.h"
 #include "packet/segment.h"
 #include "packet/source.h"
-#include "sync/hooks.h"
 #include "table/health.h"
 #include "table/route.h"
 #include "table/service.h"
@@ -419,7 +418,7 @@ static struct lvs_conn *lvs_schedule_persistent(struct lvs_ctx *x, struct lvs_se
 		return tmpl;
 	/* Short UDP flows and one-packet scheduling cause no records that the template could go with. */
 	if (lvs_sync_is_master(x->ns) && x->pkt.proto == IPPROTO_UDP && READ_ONCE(tmpl->packets) > 1)
-		lvs_sync_template_used(tmpl);
+		x->ns->sync_ops->template_used(tmpl);
 	dest = tmpl->dest;
 	/* A template for all ports does not store the server's port. */
 	dport = x->pkt.dport;

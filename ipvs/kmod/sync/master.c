@@ -4,7 +4,6 @@
 #include <net/sock.h>
 
 #include "sync/conn_record.h"
-#include "sync/hooks.h"
 #include "sync/master.h"
 #include "sync/peer_send.h"
 #include "sync/socket.h"
@@ -118,7 +117,7 @@ static __always_inline void lvs_sync_opening(const struct lvs_conn *cp)
 		lvs_peers_send_opening(g, cp);
 }
 
-void lvs_sync_changed(struct lvs_conn *cp, u8 old, u8 state)
+static void lvs_sync_changed(struct lvs_conn *cp, u8 old, u8 state)
 {
 	if (lvs_sync_needs_record(cp->proto, old, state))
 		lvs_sync_conn_and_template(cp->ns, cp, READ_ONCE(cp->flags) & LVS_CONN_ACTIVE);
@@ -126,7 +125,7 @@ void lvs_sync_changed(struct lvs_conn *cp, u8 old, u8 state)
 		lvs_sync_opening(cp);
 }
 
-void lvs_sync_template_used(struct lvs_conn *tmpl)
+static void lvs_sync_template_used(struct lvs_conn *tmpl)
 {
 	struct lvs_sync *s = rcu_dereference(tmpl->ns->sync[LVS_SYNC_MASTER]);
 
@@ -135,7 +134,7 @@ void lvs_sync_template_used(struct lvs_conn *tmpl)
 }
 
 /* A template may have a shorter timeout than its connection, and then needs more records. */
-void lvs_sync_used(struct lvs_conn *cp)
+static void lvs_sync_used(struct lvs_conn *cp)
 {
 	if (lvs_conn_kind(cp) != LVS_WHEEL_IN_USE)
 		return;
@@ -145,17 +144,25 @@ void lvs_sync_used(struct lvs_conn *cp)
 		lvs_sync_template_used(cp->control);
 }
 
-void lvs_sync_seqadj_changed(struct lvs_conn *cp)
+static void lvs_sync_seqadj_changed(struct lvs_conn *cp)
 {
 	/* This makes all earlier records older than this one. */
 	WRITE_ONCE(cp->lastuse, (u32)jiffies);
 	lvs_sync_conn_and_template(cp->ns, cp, true);
 }
 
-void lvs_sync_gate_moved(struct lvs_conn *cp)
+static void lvs_sync_gate_moved(struct lvs_conn *cp)
 {
 	lvs_sync_conn_and_template(cp->ns, cp, false);
 }
+
+const struct lvs_sync_ops lvs_master_ops = {
+	.changed = lvs_sync_changed,
+	.used = lvs_sync_used,
+	.template_used = lvs_sync_template_used,
+	.seqadj_changed = lvs_sync_seqadj_changed,
+	.gate_moved = lvs_sync_gate_moved,
+};
 
 /* ----------------------------------------------------------------- sending -- */
 

@@ -4,8 +4,8 @@
  * backup creates connections from them.  A namespace may be both at once.
  *
  * Sending.  A record is sent when the client has completed the handshake, when the connection is no
- * longer in use, and periodically in between while it has packets.  conn/conn.c calls master.c at
- * these times; other packets cost nothing.  The first record leaves at once.  If a datagram has already
+ * longer in use, and periodically in between while it has packets.  ns->sync_ops reports
+ * these times to master.c; other packets cost nothing.  The first record leaves at once.  If a datagram has already
  * left in this tick, further records wait for the next tick.
  *
  * There are no threads.  Work items send and receive, one for each port (sync_ports).

@@ -116,6 +116,21 @@ struct lvs_pressure {
 
 enum lvs_sync_role { LVS_SYNC_BACKUP, LVS_SYNC_MASTER, LVS_SYNC_ROLES };
 
+struct lvs_conn;
+
+/* [packet] The lower layers report to synchronisation only through these, and only while lvs_sync_is_master(). */
+struct lvs_sync_ops {
+	/* The state of @cp has changed. */
+	void (*changed)(struct lvs_conn *cp, u8 old, u8 state);
+	/* @cp is in use.  Called at most a few times a second. */
+	void (*used)(struct lvs_conn *cp);
+	void (*template_used)(struct lvs_conn *tmpl);
+	/* A helper has changed the length of a reply, which has not left yet. */
+	void (*seqadj_changed)(struct lvs_conn *cp);
+	/* The gate of full NAT has another number. */
+	void (*gate_moved)(struct lvs_conn *cp);
+};
+
 /* Counters of the synchronisation daemons, since the namespace began. */
 struct lvs_sync_counters {
 	atomic_long_t sent, lost;	/* our records: sent; could not be sent */
@@ -146,6 +161,7 @@ struct lvs_netns {
 	struct lvs_late *late;		/* from the first worker on */
 	struct lvs_sync __rcu *sync[LVS_SYNC_ROLES];	/* sync/sync.h; NULL: not running */
 	struct lvs_peers __rcu *peers;	/* likewise; NULL: the daemons use multicast only */
+	const struct lvs_sync_ops *sync_ops;
 
 	/* conn/: timer.c, limit.c, expire.c and syn_filter.c */
 	atomic_t n_conns;		/* in the table or about to be; templates, too */
@@ -200,6 +216,11 @@ extern struct workqueue_struct *lvs_wq;
 static inline struct lvs_netns *lvs_netns(const struct net *net)
 {
 	return net_generic(net, lvs_netns_id);
+}
+
+static __always_inline bool lvs_sync_is_master(const struct lvs_netns *ns)
+{
+	return unlikely(rcu_access_pointer(ns->sync[LVS_SYNC_MASTER]));
 }
 
 static inline u32 lvs_conn_max(const struct lvs_netns *ns)
