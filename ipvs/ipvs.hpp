@@ -140,6 +140,21 @@ struct FastPath {
     std::uint32_t packets = 0;   // packets that took the fast path; wraps at 2^32
     std::string blocker;         // the netfilter hook that blocks the fast path: "nft_do_chain_inet in FORWARD: CHAIN"
     std::uint32_t checksum = 0;  // the checksum of the mh scheduler's lookup table; 0: none
+    // Why recent packets took the whole stack. The numbers are those of enum lvsd_ipvs_cause.
+    enum class Cause : std::uint32_t {
+        none,
+        firewall,
+        rules,
+        ipsec,
+        rp_filter,
+        client_route,
+        changed,
+        indirect,
+        service,
+        resting,
+        no_room
+    };
+    Cause cause = Cause::none;
 };
 using FastPaths = std::map<ServiceKey, FastPath>;
 

@@ -70,8 +70,10 @@ std::optional<FastPaths> parse_fast(const Message& message) {
          {.is_off = top.number<std::uint32_t>(LVSD_IPVS_ATTR_FAST_MODE) == std::uint32_t{LVSD_IPVS_FAST_NEVER},
           .packets = top.number<std::uint32_t>(LVSD_IPVS_ATTR_FAST_PACKETS).value_or(0),
           .blocker = top.text(LVSD_IPVS_ATTR_FAST_BLOCKER),
-          .checksum = top.number<std::uint32_t>(LVSD_IPVS_ATTR_CHECKSUM).value_or(0)}}};
+          .checksum = top.number<std::uint32_t>(LVSD_IPVS_ATTR_CHECKSUM).value_or(0),
+          .cause = FastPath::Cause{top.number<std::uint32_t>(LVSD_IPVS_ATTR_FAST_CAUSE).value_or(0)}}}};
 }
+static_assert(FastPath::Cause::no_room == FastPath::Cause{LVSD_IPVS_CAUSE_NO_ROOM});
 
 void encode_get_peers(const Header& header, Bytes& out) {
     put_request(header, LVSD_IPVS_CMD_GET_SYNC, LVSD_IPVS_GENL_VERSION, NLM_F_ACK, out, [](Bytes&) {});

@@ -4,7 +4,6 @@
 #include <linux/netdevice.h>
 #include <net/addrconf.h>
 
-#include "fastpath/flowtable.h"
 #include "fastpath/watch.h"
 #include "netdev.h"
 #include "table/route.h"
@@ -38,12 +37,10 @@ static int lvs_netdev_event(struct notifier_block *nb, unsigned long event, void
 {
 	struct net_device *dev = netdev_notifier_info_to_dev(ptr);
 
-	if (event != NETDEV_DOWN && event != NETDEV_UNREGISTER)
-		return NOTIFY_DONE;
-	lvs_forget_device(lvs_netns(dev_net(dev)), dev);
-	lvs_fast_forget(lvs_netns(dev_net(dev)), dev);
-	if (event == NETDEV_UNREGISTER)
-		lvs_fast_device_gone(lvs_netns(dev_net(dev)), dev);
+	if (event == NETDEV_DOWN || event == NETDEV_UNREGISTER)
+		lvs_forget_device(lvs_netns(dev_net(dev)), dev);
+	if (event == NETDEV_DOWN || event == NETDEV_UNREGISTER || event == NETDEV_CHANGEUPPER)
+		lvs_fast_device_event(lvs_netns(dev_net(dev)), dev);
 	return NOTIFY_DONE;
 }
 

@@ -8,7 +8,7 @@
 #include "ctl/proc.h"
 #include "ctl/sysctl.h"
 #include "fastpath/ingress.h"
-#include "fastpath/offload.h"
+#include "fastpath/learn.h"
 #include "fastpath/watch.h"
 #include "late/late.h"
 #include "netns.h"
@@ -63,7 +63,7 @@ static void lvs_netns_tables_free(struct lvs_netns *ns)
 	lvs_htable_free(&ns->services);
 	xa_destroy(&ns->service_ids);
 	free_percpu(ns->stats);
-	lvs_fast_free(ns);
+	kvfree(ns->fast);
 	kvfree(ns->syn_store);
 	lvs_expire_net_exit(ns);
 }

@@ -140,11 +140,10 @@ std::string brief_services(const Overview& overview, const View& view) {
 std::string fast_path_text(const FastPath& path) {
     if (!path.blocker.empty()) return "fast path: not used, " + path.blocker;
     if (!path.percent) return "fast path: ready, there were no packets yet";
-    if (*path.percent == 0)
-        return "fast path: ready, but not used lately: connections were too short, marked or translated by the "
-               "firewall, or most packets on the interface were for others";
-    return fmt::format("fast path: {} % of the latest packets{}", *path.percent,
-                       path.skips_counters ? "; the counters of iptables miss them" : "");
+    const auto cause = path.cause.empty() ? "" : "; " + path.cause;
+    if (*path.percent == 0) return "fast path: ready, but not used lately" + cause;
+    return fmt::format("fast path: {} % of the latest packets{}{}", *path.percent,
+                       path.skips_counters ? "; the counters of iptables miss them" : "", cause);
 }
 
 std::string routers_text(const std::vector<Router>& routers, const View& view) {

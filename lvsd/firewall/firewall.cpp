@@ -28,7 +28,7 @@ struct Culprit {
 // The fates that packets can have from one point of a chain on.
 struct Outcome {
     bool passes = false;
-    bool ends = false;     // dropped, or translated by NAT: the module does not offload such a flow
+    bool ends = false;     // dropped, or translated by NAT: such a flow takes the whole stack
     bool returns = false;  // the packet gets to the end of the chain
     Culprit blocker{}, translation{};
 };
@@ -302,6 +302,21 @@ Judgement judge_clients(const Ruleset& ruleset, Tracking tracking, const Path& p
     return out;
 }
 
+// Whether any segment of a TCP connection that passes the rules shows that all others would.
+bool treats_segments_alike(const Ruleset& ruleset, const Path& path, std::uint16_t least_port) {
+    const Traversal traversal(path, kNew | kInvalid | (ruleset.has_notrack ? kUntracked : 0), least_port);
+    for (auto passage : traversal.passages()) {
+        passage.packet.has_any_flags = true;
+        for (const auto& base : chains_at(ruleset, passage.hook, passage.packet.family)) {
+            if (blocker_in(base, passage).rule != nullptr) return false;
+            // Invalid segments skip such a chain.
+            const bool sees_some = base.chain.is_nat && passage.hook == NF_INET_PRE_ROUTING;
+            if (sees_some && base.follow(passage.packet).ends) return false;
+        }
+    }
+    return true;
+}
+
 }  // namespace
 
 std::optional<std::string> dropping_chain(const Ruleset& ruleset, const Arrival& arrival) {
@@ -341,6 +356,7 @@ void merge(Judgement& into, const Judgement& other) {
     if (into.blocker.empty()) into.blocker = other.blocker;
     into.least_port = std::max(into.least_port, other.least_port);
     into.skips_counters |= other.skips_counters;
+    into.is_steady_only |= other.is_steady_only;
 }
 
 // A rule for port 22 also matches the replies to a client with that port. Such a client is left to the whole stack, so
@@ -354,6 +370,8 @@ Judgement judge(const Ruleset& ruleset, Tracking tracking, const Path& path) {
         out = judge_clients(ruleset, tracking, path, least_port);
         if (out.blocker.empty()) break;
     }
+    if (out.blocker.empty() && (key == nullptr || key->protocol == Protocol::tcp))
+        out.is_steady_only = tracking.is_on || !treats_segments_alike(ruleset, path, out.least_port);
     return out;
 }
 

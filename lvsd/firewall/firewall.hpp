@@ -63,6 +63,7 @@ struct Judgement {
     std::string blocker{};         // a sentence that names the rule; empty: the packets may skip the firewall
     std::uint16_t least_port = 1;  // this holds for clients with this port or a higher one
     bool skips_counters = false;   // the packets pass rules of iptables, whose counters will miss them
+    bool is_steady_only = false;  // the rules can tell the handshake or the end of TCP from the rest, and must see them
     friend bool operator==(const Judgement&, const Judgement&) = default;
 };
 using Judgements = std::map<ipvs::ServiceKey, Judgement>;

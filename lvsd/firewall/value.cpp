@@ -99,7 +99,7 @@ Value Packet::transport_header(std::size_t offset, std::size_t size) const {
     auto header = Value::by_packet(14);
     for (const auto* end : {&source, &destination})
         place(header, end == &source ? 0 : 2, end->port == 0 ? Value::by_flow(2) : Value::of(port_bytes(end->port)));
-    if (protocol == kTcp)
+    if (protocol == kTcp && !has_any_flags)
         header.octets[13] = {is_syn ? kSyn : kAck, static_cast<std::uint8_t>(~(kAck | kSynFinRst)), true};
     auto out = part_of(header, offset, size);
     if (size == 2 && (offset == 0 || offset == 2))

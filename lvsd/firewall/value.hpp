@@ -53,13 +53,14 @@ struct End {
 // The bits of `ct state`.
 inline constexpr std::uint32_t kInvalid = 1, kEstablished = 2, kNew = 8, kUntracked = 64;
 
-// It is no fragment, and has no IP option or extension header, and no FIN or RST. The defaults are those of the fast path.
+// It is no fragment, and has no IP option or extension header. The defaults are those of the fast path.
 struct Packet {
     Family family = Family::ipv4;
     std::uint8_t protocol = 0;  // 0: unknown
     End source{}, destination{};
     std::uint32_t states = kNew;  // with several bits, the state can differ within a flow
-    bool is_syn = false;          // TCP: SYN without ACK; false: ACK without SYN
+    bool is_syn = false;          // TCP: SYN without ACK; false: ACK without SYN. Neither has FIN or RST
+    bool has_any_flags = false;   // TCP: every segment of a connection, also with SYN, FIN or RST
     bool may_have_mark = false;
     std::string_view interface {};      // the incoming one; empty: any except lo
     std::uint32_t interface_index = 0;  // 0: likewise

@@ -403,6 +403,7 @@ void fields(V& visit, S& s) {
     visit("percent", s.percent);
     visit("blocker", s.blocker);
     visit("skips_counters", s.skips_counters);
+    visit("cause", s.cause);
 }
 
 template <class V, Either<Access> S>

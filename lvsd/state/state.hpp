@@ -483,6 +483,7 @@ struct FastPath {                          // the fast path of our kernel module
     std::optional<std::uint32_t> percent;  // the share of recent packets on the fast path; absent: no packets
     std::string blocker;                   // why it is not used; empty: it can be
     bool skips_counters = false;           // the counters of iptables miss the packets on it
+    std::string cause{};                   // why some recent packets did not take it; empty: unknown
     friend bool operator==(const FastPath&, const FastPath&) = default;
 };
 

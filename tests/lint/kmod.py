@@ -25,8 +25,7 @@ FOLDER = Path("ipvs/kmod")
 LAYERS = ("uapi", "lib", "sched", "table", "conn", "packet", "fastpath", "late", "helper", "sync", "vrrp_tx", "ctl", "netdev",
           "netns", "main", "xt_ipvs")
 # The lower layers that may use a hooks.h. Each entry allows a circle of folders, so think twice before you add one.
-HOOKS_FOR = {"packet": {"table", "conn"}, "fastpath": {"table", "conn", "packet"}, "late": {"packet", "fastpath"},
-             "helper": {"packet", "fastpath"}}
+HOOKS_FOR = {"packet": {"table", "conn"}, "fastpath": {"table", "packet"}, "late": {"packet"}, "helper": {"packet"}}
 NO_LAYERS = ("compat", "stubs")
 # These headers declare for a file of another name.
 DECLARES_FOR = {"helper/app.h": "helper/helper.c", "sched/sched.h": "sched/"}

@@ -46,6 +46,10 @@ static inline u32 get_random_u32_below(u32 ceil)
 	register_net_sysctl(net, path, table)
 #endif
 
+#ifndef __uninitialized
+#define __uninitialized __attribute__((uninitialized))
+#endif
+
 #ifndef __flatten
 #define __flatten __attribute__((flatten))
 #endif

@@ -17,7 +17,6 @@
 #include "conn/nfct.h"
 #include "conn/slab.h"
 #include "conn/timer.h"
-#include "fastpath/hooks.h"
 #include "table/dest.h"
 #include "table/health.h"
 #include "table/route.h"
@@ -83,18 +82,16 @@ static __always_inline void lvs_conn_update_port(const struct lvs_conn *cp)
 }
 
 /* Must be called by the one that set LVS_CONN_DEAD. */
-static void lvs_conn_destroy(struct lvs_conn *cp)
+static __flatten void lvs_conn_destroy(struct lvs_conn *cp)
 {
 	lvs_conn_clear_expiry(cp);
 	lvs_conn_table_remove(&cp->ns->conns, cp);
 	lvs_nfct_forget(cp);
-	if (READ_ONCE(cp->is_fast))
-		lvs_fast_forget_conn(cp);
 	lvs_conn_release(cp);
 	lvs_conn_free_rcu(cp);
 }
 
-struct lvs_conn *lvs_conn_publish(struct lvs_conn *cp, u32 hash)
+__flatten struct lvs_conn *lvs_conn_publish(struct lvs_conn *cp, u32 hash)
 {
 	struct lvs_netns *ns = cp->ns;
 	struct lvs_conn *other;
@@ -373,8 +370,7 @@ static bool lvs_state_answers(u8 proto, u8 old, u8 state, enum lvs_dir dir)
 	return proto == IPPROTO_TCP && state == LVS_TCP_ESTABLISHED && old != state;
 }
 
-static noinline void lvs_conn_change(const struct lvs_ctx *x, struct lvs_conn *cp,
-				     enum lvs_dir dir)
+static noinline __flatten void lvs_conn_change(const struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir dir)
 {
 	bool moved = false;
 	u8 old = 0, state = 0;

@@ -61,10 +61,12 @@ enum {
 	LVS_CONN_OF_FULLNAT = LVS_CONN_FULLNAT | LVS_CONN_PROXY | LVS_CONN_HEADER_DUE | LVS_CONN_GATED,
 };
 
+/* In place of the way of requests: the ingress hook has scheduled the first packet, and left it to the slow path. */
+enum { LVS_CONN_JUST_BEGUN = 1 << 15 };
+
 /*
- * A request of an established connection reads only the first cache line.  While the
- * state is unchanged, only lastuse and packets are written, a few times a second at
- * most.  IPv6 addresses follow the struct.
+ * Two cache lines.  While the state is unchanged, only lastuse and packets are written, a few times
+ * a second at most.  IPv6 addresses follow the struct.
  */
 struct lvs_conn {
 	union {
@@ -95,15 +97,20 @@ struct lvs_conn {
 		struct {
 			void *answer_next;
 			u32 answer_hash;
-			__be16 sport;	/* answer.tag: the source port of full NAT... */
-			bool is_narrow;	/* ...and its client has reported a path MTU that the server must not learn */
+			__be16 sport;	/* answer.tag: the source port of full NAT */
+			u16 synced_at;	/* when it was last synchronised: sync/master.c */
 		};
 	};
-	struct lvs_wheel_node due;	/* lazy: lastuse is checked when the node is due */
+	union {
+		struct lvs_wheel_node due;	/* lazy: lastuse is checked when the node is due */
+		struct {			/* uses its padding */
+			u8 due_fields[offsetof(struct lvs_wheel_node, kind) + sizeof(u8)];
+			bool is_narrow;		/* full NAT: its client has a path MTU that the server must not learn */
+			u32 way[2];		/* the ways of requests and replies: fastpath/way.h */
+			atomic_t n_control;	/* connections that this one controls */
+		};
+	};
 	struct lvs_conn *control;	/* its template, or see LVS_CONN_RELATED */
-	atomic_t n_control;		/* connections that this one controls */
-	u8 is_fast;			/* the fast path may have a flow of it */
-	u16 synced_at;			/* when it was last synchronised: sync/master.c */
 	struct lvs_netns *ns;
 };
 

@@ -13,7 +13,7 @@ struct lvs_ctx {
 	bool quoted;		/* pkt is the packet quoted in an ICMP error, with its ends swapped */
 	bool begun;		/* the connection's state already reflects this packet */
 	bool fast;		/* on the fast path: the packet skips the IP layer */
-	bool candidate;		/* tunnelled: its flow is offloaded if the stack leaves it unchanged */
+	bool candidate;		/* tunnelled: it shows its way if the stack leaves it unchanged */
 	u32 idle;		/* approximate jiffies since the connection's last packet */
 	bool moved;		/* the connection needs another server; see lvs_retry_tried() */
 	u32 hash;		/* hash of the packet as a request; not set if quoted */

@@ -119,7 +119,7 @@ static noinline bool lvs_conn_reserve_extra(struct lvs_netns *ns, u32 flags)
 	return n == LVS_EXTRA_ROOM;
 }
 
-struct lvs_conn *lvs_conn_new(struct lvs_netns *ns, const struct lvs_conn_spec *s)
+__flatten struct lvs_conn *lvs_conn_new(struct lvs_netns *ns, const struct lvs_conn_spec *s)
 {
 	bool extra = unlikely(s->helper || s->call) && !s->shift;
 	struct lvs_conn *cp;

@@ -50,6 +50,7 @@ struct lvs_port_pool {
 	struct lvs_port_key key;
 	u16 size;			/* it gives out so many ports; a record may claim any */
 	atomic_t n_lingering;		/* its jobs in conn/linger.c */
+	u64 was_local;			/* lvs_fast_version() when this host last had key.source */
 	spinlock_t lock;		/* protects the rest */
 	u32 seen;			/* jiffies of the last lvs_port_pool_get() */
 	u16 n_taken, n_resting;

@@ -25,6 +25,7 @@ static int lvs_fill_fast(struct sk_buff *skb, struct lvs_service *svc)
 	if (report.blocker && nla_put_string(skb, LVSD_IPVS_ATTR_FAST_BLOCKER, report.blocker))
 		return -EMSGSIZE;
 	return nla_put_u32(skb, LVSD_IPVS_ATTR_FAST_MODE, report.mode) ?:
+	       nla_put_u32(skb, LVSD_IPVS_ATTR_FAST_CAUSE, report.cause) ?:
 	       nla_put_u32(skb, LVSD_IPVS_ATTR_FAST_PACKETS, report.packets);
 }
 
@@ -87,7 +88,7 @@ int lvs_ext_get_firewall(struct sk_buff *skb, struct genl_info *info)
 		return -ESRCH;
 	flags = lvs_read_firewall(f, info, &serial);
 	/* Only with hooks, because listening loads nftables. */
-	if (flags & LVSD_IPVS_FIREWALL_HOOKS && !READ_ONCE(f->firewall.is_listening)) {
+	if (flags & LVSD_IPVS_FIREWALL_HOOKS && !READ_ONCE(f->firewall.rules.is_listening)) {
 		err = lvs_firewall_listen(f);
 		if (err)
 			return err;
@@ -98,7 +99,7 @@ int lvs_ext_get_firewall(struct sk_buff *skb, struct genl_info *info)
 		return -ENOMEM;
 	hdr = genlmsg_put_reply(reply, info, &lvs_ext_family, 0, LVSD_IPVS_CMD_GET_FIREWALL);
 	if (!hdr || nla_put_u32(reply, LVSD_IPVS_ATTR_FIREWALL_SERIAL, serial) ||
-	    nla_put_u32(reply, LVSD_IPVS_ATTR_FIREWALL_FLAGS, flags)) {
+	    nla_put_u32(reply, LVSD_IPVS_ATTR_FIREWALL_FLAGS, flags | LVSD_IPVS_FIREWALL_KNOWS_WHOLE)) {
 		nlmsg_free(reply);
 		return -EMSGSIZE;
 	}
@@ -119,7 +120,7 @@ static int lvs_set_permit(struct lvs_service *svc, const struct nlattr *server, 
 	if (permit.least_port) {
 		WRITE_ONCE(dest->permit.least_port, permit.least_port);
 		WRITE_ONCE(dest->permit.method, permit.method);
-		WRITE_ONCE(dest->permit.fullnat, permit.fullnat);
+		WRITE_ONCE(dest->permit.flags, permit.flags);
 	}
 	smp_store_release(&dest->permit_serial, permit.least_port ? serial : 0);
 	return 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Conntrack sees one packet a second of an offloaded flow.  It must neither call that packet
+ * Conntrack sees one packet a second of a flow on the fast path.  It must neither call that packet
  * invalid nor remove the entry earlier than it would with all packets.
  */
 #include <net/netfilter/nf_conntrack.h>
@@ -54,7 +54,7 @@ bool lvs_fast_loosen_entry(const struct sk_buff *skb, const struct lvs_conn *cp)
 	} else {
 		return false;
 	}
-	/* The last packet of the offload comes up to a second later. */
+	/* The last packet on this way comes up to a second later. */
 	WRITE_ONCE(ct->timeout, nfct_time_stamp + (u32)min_t(unsigned long, timeout + HZ, INT_MAX));
 	return true;
 }

@@ -5,26 +5,23 @@
  * that number.  So the module never relies on lvsd to withdraw a permit.
  *
  * Linux 6.1 does not show the generation of nftables to modules.  So we listen to its
- * notifications, as `nft monitor` does.  They arrive within the system call that makes the change.
+ * notifications.
  */
 #include <linux/netfilter/nfnetlink.h>
 #include <net/genetlink.h>
 #include <net/netfilter/nf_conntrack_l4proto.h>
-#include <net/sock.h>
 
 #include "fastpath/firewall.h"
-#include "fastpath/flowtable.h"
+#include "fastpath/hooks.h"
+#include "fastpath/listener.h"
 
 /* ----------------------------------------------------------------- changes -- */
 
-/* Voids all permits and ends their offloads.  Any context. */
-static void lvs_firewall_changed(struct lvs_fast *f)
+void lvs_firewall_changed(struct lvs_fast *f)
 {
-	/* Fully ordered: pairs with lvs_firewall_accept() and lvs_firewall_confirm(). */
 	if (!atomic_inc_return(&f->firewall.serial))
 		atomic_inc(&f->firewall.serial);
-	if (xchg(&f->firewall.has_permits, 0))
-		lvs_fast_forget(f->ns, NULL);
+	lvs_fast_changed(f);
 	if (READ_ONCE(f->firewall.portid))
 		lvs_fast_watch_soon(f);
 }
@@ -47,60 +44,9 @@ void lvs_firewall_update(struct lvs_fast *f, u32 hooks)
 	WRITE_ONCE(f->firewall.sysctls, sysctls);
 }
 
-static void lvs_firewall_data_ready(struct sock *sk)
-{
-	skb_queue_purge(&sk->sk_receive_queue);
-	lvs_firewall_changed(sk->sk_user_data);
-}
-
-/* A notification was lost, and the socket may get no further ones. */
-static void lvs_firewall_error(struct sock *sk)
-{
-	struct lvs_fast *f = sk->sk_user_data;
-
-	WRITE_ONCE(f->firewall.is_listening, false);
-	lvs_firewall_changed(f);
-}
-
-static void lvs_firewall_set_listener(struct lvs_fast *f, struct socket *sock)
-{
-	struct socket *old = xchg(&f->firewall.listener, sock);
-
-	if (old)
-		sock_release(old);
-}
-
 int lvs_firewall_listen(struct lvs_fast *f)
 {
-	struct sockaddr_nl group = { .nl_family = AF_NETLINK, .nl_groups = 1 << (NFNLGRP_NFTABLES - 1) };
-	struct socket *sock;
-	int err;
-
-	if (READ_ONCE(f->firewall.is_listening))
-		return 0;
-	err = sock_create_kern(f->ns->net, AF_NETLINK, SOCK_RAW, NETLINK_NETFILTER, &sock);
-	if (err)
-		return err;
-	sock->sk->sk_user_data = f;
-	sock->sk->sk_data_ready = lvs_firewall_data_ready;
-	sock->sk->sk_error_report = lvs_firewall_error;
-	err = kernel_bind(sock, (void *)&group, sizeof(group));
-	if (err) {
-		sock_release(sock);
-		return err;
-	}
-	lvs_firewall_changed(f);	/* it may have, while nobody listened */
-	WRITE_ONCE(f->firewall.is_listening, true);
-	smp_mb();			/* an error before this point is in sk_err */
-	if (READ_ONCE(sock->sk->sk_err))
-		lvs_firewall_error(sock->sk);
-	lvs_firewall_set_listener(f, sock);
-	return 0;
-}
-
-void lvs_firewall_end(struct lvs_fast *f)
-{
-	lvs_firewall_set_listener(f, NULL);
+	return lvs_listener_start(&f->firewall.rules, NETLINK_NETFILTER, 1 << (NFNLGRP_NFTABLES - 1));
 }
 
 /* If the message is lost, lvsd finds the change with its next comparison of the table. */
@@ -126,8 +72,7 @@ void lvs_firewall_notify(struct lvs_fast *f)
 
 int lvs_firewall_accept(struct lvs_fast *f, u32 serial)
 {
-	xchg(&f->firewall.has_permits, 1);
-	return serial == (u32)atomic_read(&f->firewall.serial) && READ_ONCE(f->firewall.is_listening) ? 0 : -ESTALE;
+	return serial == (u32)atomic_read(&f->firewall.serial) && READ_ONCE(f->firewall.rules.is_listening) ? 0 : -ESTALE;
 }
 
 bool lvs_firewall_permits(const struct lvs_fast *f, const struct lvs_dest *dest)
@@ -152,15 +97,8 @@ u32 lvs_firewall_permit_of(struct lvs_fast *f, const struct lvs_service *svc, co
 	}
 	/* A connection can be older than the sysctl or the method, and FTP has other ports than its service. */
 	if (!(flags & IP_VS_CONN_F_NFCT) != !(sysctls & LVSD_IPVS_FIREWALL_TRACKED) ||
-	    !(flags & LVS_CONN_FULLNAT) != !READ_ONCE(dest->permit.fullnat) ||
+	    !(flags & LVS_CONN_FULLNAT) != !(READ_ONCE(dest->permit.flags) & LVSD_IPVS_PERMIT_FULLNAT) ||
 	    lvs_conn_fwd(cp) != READ_ONCE(dest->permit.method) || (svc->key.port && svc->key.port != cp->vport))
 		return 0;
 	return ntohs(cp->cport) >= READ_ONCE(dest->permit.least_port) ? serial : 0;
-}
-
-void lvs_firewall_confirm(struct lvs_fast *f, u32 serial)
-{
-	smp_mb();	/* pairs with lvs_firewall_changed(): one of us ends the offload */
-	if (unlikely(serial != (u32)atomic_read(&f->firewall.serial)))
-		lvs_fast_forget(f->ns, NULL);
 }

@@ -6,11 +6,12 @@
 #include "fastpath/fastpath.h"
 #include "table/objects.h"
 
+/* Voids all permits and ends all ways.  Any context. */
+void lvs_firewall_changed(struct lvs_fast *f);
 /* [config] Voids all permits unless they were given for this number of hooks and the present sysctls. */
 void lvs_firewall_update(struct lvs_fast *f, u32 hooks);
 /* Subscribes to the changes of nftables, unless that is done.  May sleep; not under ns->lock. */
 int lvs_firewall_listen(struct lvs_fast *f);
-void lvs_firewall_end(struct lvs_fast *f);
 /* [config] Sends FIREWALL_CHANGED if a program waits for it and it is due. */
 void lvs_firewall_notify(struct lvs_fast *f);
 /* [config] Call it before the permits for @serial are written.  -ESTALE: they would be void. */
@@ -20,7 +21,5 @@ int lvs_firewall_accept(struct lvs_fast *f, u32 serial);
 bool lvs_firewall_permits(const struct lvs_fast *f, const struct lvs_dest *dest);
 /* [packet] The serial number of the permit that covers @cp; 0: none does. */
 u32 lvs_firewall_permit_of(struct lvs_fast *f, const struct lvs_service *svc, const struct lvs_conn *cp);
-/* [packet] Call it after an offload by a permit.  It ends the offload if the permit has become void meanwhile. */
-void lvs_firewall_confirm(struct lvs_fast *f, u32 serial);
 
 #endif

@@ -1,265 +1,291 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The fast path for packets; fastpath.h explains it. */
-#include <net/arp.h>
-#include <net/inet_ecn.h>
-#include <net/ip6_route.h>
-#include <net/ndisc.h>
-#include <net/neighbour.h>
-#include <net/netfilter/nf_conntrack.h>
+/* The hook on the device; fastpath.h explains it.  Each early return needs unlikely(), or gcc optimises the rest for size. */
+#include <net/xfrm.h>
 
 #include "conn/conn.h"
-#include "fastpath/fastpath.h"
 #include "fastpath/ingress.h"
+#include "fastpath/routing.h"
+#include "fastpath/way.h"
 #include "fastpath/xmit.h"
+#include "packet/fullnat.h"
 #include "packet/mangle.h"
 #include "packet/tunnel.h"
 #include "table/stats.h"
 
-/* ------------------------------------------------------------- the offload -- */
+/* ------------------------------------------------------------- the packet -- */
 
-/* Does the packet belong to the flow?  Another can have the same hash. */
-static __always_inline bool lvs_flow_is(const struct lvs_conn *cp, const struct lvs_pkt *p, u8 af, bool reply,
-					bool fullnat)
+/* A mark may select another route.  Tunnel metadata is attached as a dst. */
+static __always_inline bool lvs_fast_usual_skb(const struct sk_buff *skb)
 {
-	if (unlikely(cp->proto != p->proto || cp->af != af))
+	return likely(skb->pkt_type == PACKET_HOST && !(skb->mark | skb->_skb_refdst | skb_get_nfct(skb)) &&
+		      !skb->ipvs_property && !secpath_exists(skb) && !skb_vlan_tag_present(skb) && !skb_shared(skb));
+}
+
+/* Source, destination and ports, if the IP header is a usual one. */
+static __always_inline const __be32 *lvs_fast_addresses(const struct sk_buff *skb, u8 af)
+{
+	return (const __be32 *)(skb->data + (af == AF_INET ? offsetof(struct iphdr, saddr) : offsetof(struct ipv6hdr, saddr)));
+}
+
+static __always_inline u8 lvs_fast_protocol(const struct sk_buff *skb, u8 af)
+{
+	return af == AF_INET ? ((const struct iphdr *)skb->data)->protocol : ((const struct ipv6hdr *)skb->data)->nexthdr;
+}
+
+/* ip_fast_csum() has a loop, and makes the compiler forget all that it has read. */
+static __always_inline bool lvs_ip_sum_is_right(const void *header)
+{
+	const u32 *w = header;
+	u64 sum = (u64)w[0] + w[1] + w[2] + w[3] + w[4];
+
+	return !csum_fold((__force __wsum)((sum + ror64(sum, 32)) >> 32));
+}
+
+static __always_inline bool lvs_fast_parse(const struct sk_buff *skb, u8 af, struct lvs_pkt *p)
+{
+	return af == AF_INET ? lvs_parse_head4((const void *)skb->data, 0, skb->len, p) :
+			       lvs_parse_head6((const void *)skb->data, 0, skb->len, p);
+}
+
+/* Does what ip_rcv() does.  True: both headers are usual ones of @proto, whole and writable. */
+static __always_inline bool lvs_fast_receive(struct sk_buff *skb, u8 af, u8 proto, struct lvs_pkt *p)
+{
+	const u32 both = (af == AF_INET ? sizeof(struct iphdr) : sizeof(struct ipv6hdr)) + lvs_l4_header(proto);
+
+	if (unlikely(!lvs_fast_usual_skb(skb) || !lvs_writable(skb, both)) ||
+	    unlikely(lvs_fast_protocol(skb, af) != proto) || !lvs_fast_parse(skb, af, p))
 		return false;
-	if (!reply)
-		return likely(cp->cport == p->sport && cp->vport == p->dport &&
-			      lvs_same_addr(af, lvs_end_addr(cp, af, LVS_CLIENT), p->saddr.ip6) &&
-			      lvs_same_addr(af, lvs_end_addr(cp, af, LVS_VIRTUAL), p->daddr.ip6));
-	return likely((fullnat ? cp->sport : cp->cport) == p->dport && cp->dport == p->sport &&
-		      lvs_same_addr(af, fullnat ? lvs_conn_source(cp) : lvs_end_addr(cp, af, LVS_CLIENT), p->daddr.ip6) &&
-		      lvs_same_addr(af, lvs_end_addr(cp, af, LVS_REAL), p->saddr.ip6));
+	if (unlikely(p->end < both || p->ttl <= 1 || (af == AF_INET && !lvs_ip_sum_is_right(skb->data))))
+		return false;
+	p->proto = proto;	/* a constant */
+	/* The frame may have been padded. */
+	return likely(skb->len == p->end) || !pskb_trim_rcsum(skb, p->end);
 }
 
-/* Would the slow path leave the state of the connection as it is? */
-static __always_inline bool lvs_fast_steady(const struct sk_buff *skb, const struct lvs_pkt *p,
-					    const struct lvs_conn *cp)
+static __always_inline bool lvs_fast_fits(const struct sk_buff *skb, u32 mtu)
 {
-	enum { TELLING = LVS_TCP_ACK | LVS_TCP_SYN | LVS_TCP_FIN | LVS_TCP_RST };
-
-	switch (p->proto) {
-	case IPPROTO_UDP:
-		return true;
-	case IPPROTO_TCP:
-		return READ_ONCE(cp->state) == LVS_TCP_ESTABLISHED &&
-		       (skb->data[p->l4 + LVS_TCP_FLAGS] & TELLING) == LVS_TCP_ACK;
-	default:
-		return lvs_sctp_is_steady(skb, p->l4, READ_ONCE(cp->state));
-	}
-}
-
-static __always_inline bool lvs_offload_is_over(union lvs_offload offload)
-{
-	return (u16)(lvs_offload_now() - offload.begin) >= LVS_OFFLOAD_TICKS;
-}
-
-/* The path of a flow whose offload has not expired.  NULL: the packet must take the slow path. */
-static __always_inline const struct lvs_fast_path *
-lvs_offload_path(const struct lvs_netns *ns, const struct lvs_conn *cp, union lvs_offload offload, u8 af, bool reply)
-{
-	const u32 not = reply ? LVS_FAST_NOT_REPLY : LVS_FAST_NOT;
-	const u32 well = LVS_SERVER_AVAILABLE, unwell = LVS_SERVER_SILENT;
-	const struct lvs_fast *f = ns->fast;
-
-	if (unlikely((u32)jiffies - READ_ONCE(cp->lastuse) > HZ ||
-		     READ_ONCE(cp->flags) & (not | LVS_CONN_DEAD) ||
-		     (READ_ONCE(cp->dest->server.flags) & (well | unwell)) != well))
-		return NULL;
-	if (!lvs_fast_may_skip(ns, lvs_family(af), offload.kind))
-		return NULL;
-	return rcu_dereference(f->path[offload.path]);
-}
-
-/* ---------------------------------------------------------------- the hook -- */
-
-static __always_inline bool lvs_fast_fits(const struct sk_buff *skb, u32 len, u32 mtu)
-{
-	if (likely(len <= mtu))
+	if (likely(skb->len <= mtu))
 		return true;
 	/* GSO segments the packets that GRO has merged. */
 	return skb_is_gso(skb) && skb_shinfo(skb)->gso_type && skb_gso_validate_network_len(skb, mtu);
 }
 
-/* Are both headers usual ones of @proto, whole, and in the linear part?  Changes no byte. */
-static __always_inline bool lvs_fast_parse(struct sk_buff *skb, u8 af, u8 proto, struct lvs_pkt *p)
-{
-	const u32 both = (af == AF_INET ? sizeof(struct iphdr) : sizeof(struct ipv6hdr)) + lvs_l4_header(proto);
+/* ------------------------------------------------- calls of the slow path -- */
 
-	if (unlikely(!pskb_may_pull(skb, both)))
-		return false;
-	if (af == AF_INET ? !lvs_parse_head4((const void *)skb->data, 0, skb->len, p) :
-			    !lvs_parse_head6((const void *)skb->data, 0, skb->len, p))
-		return false;
-	return likely(p->proto == proto && p->end >= both);
+/* Parses the packet again: passing the caller's struct lvs_pkt would force it into memory for every packet. */
+static __always_inline void lvs_fast_ctx(struct lvs_ctx *x, struct lvs_netns *ns, struct sk_buff *skb, u8 af)
+{
+	memset(x, 0, offsetof(struct lvs_ctx, pkt));
+	x->ns = ns;
+	x->skb = skb;
+	x->hook = NF_INET_LOCAL_IN;
+	x->fast = true;
+	lvs_fast_parse(skb, af, &x->pkt);
 }
 
-/* Builds the context for functions of the slow path.  It parses the packet again: passing the
- * address of the caller's struct lvs_pkt would force that struct into memory for every packet. */
-static __always_inline void lvs_fast_ctx(struct lvs_ctx *x, struct sk_buff *skb, const struct lvs_conn *cp)
+static noinline __flatten void lvs_fast_update(struct sk_buff *skb, struct lvs_conn *cp, bool reply)
 {
-	*x = (struct lvs_ctx){ .ns = cp->ns, .skb = skb, .hook = NF_INET_LOCAL_IN, .fast = true };
-	lvs_fast_parse(skb, cp->af, cp->proto, &x->pkt);
-}
+	struct lvs_ctx x __uninitialized;
 
-static noinline void lvs_fast_renew(struct sk_buff *skb, struct lvs_conn *cp, bool reply)
-{
-	struct lvs_ctx x;
-
-	lvs_fast_ctx(&x, skb, cp);
+	lvs_fast_ctx(&x, cp->ns, skb, cp->af);
 	lvs_conn_packet(&x, cp, reply ? LVS_DIR_OUT : LVS_DIR_IN);
 }
 
-/* Calls lvs_conn_packet() only when lastuse needs an update. */
-static __always_inline void lvs_fast_update_conn(struct sk_buff *skb, struct lvs_conn *cp, bool reply)
+/* NULL: the packet takes the slow path.  An error: it is refused. */
+static noinline __flatten struct lvs_conn *lvs_fast_begin(struct lvs_fast *f, struct sk_buff *skb, u8 af, u32 hash)
 {
-	if (unlikely((u32)jiffies - READ_ONCE(cp->lastuse) >= LVS_LASTUSE_STEP))
-		lvs_fast_renew(skb, cp, reply);
+	struct lvs_ctx x __uninitialized;
+	unsigned int verdict;
+	struct lvs_conn *cp;
+
+	lvs_fast_ctx(&x, f->ns, skb, af);
+	x.hash = hash;
+	cp = af == AF_INET ? lvs_routing_begin(f, &x, AF_INET, &verdict) : lvs_routing_begin(f, &x, AF_INET6, &verdict);
+	return cp || verdict == NF_ACCEPT ? cp : ERR_PTR(-ECONNREFUSED);
 }
 
-static __always_inline void lvs_fast_decrement_ttl(struct sk_buff *skb, u8 af)
+/* Tunnels, and full NAT whenever the connection changes.  @back: the route of a reply; NULL for a request. */
+static noinline unsigned int lvs_fast_hand_over(struct sk_buff *skb, struct lvs_conn *cp, struct dst_entry *back, bool begun)
 {
+	struct lvs_ctx x __uninitialized;
+
+	lvs_fast_ctx(&x, cp->ns, skb, cp->af);
+	x.begun = begun;
+	memset(skb->cb, 0, sizeof(skb->cb));
+	if (back)
+		return lvs_fullnat_reply_by(&x, cp, back);
+	lvs_count_in(cp->dest, skb->len);
+	if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_LATE) && !lvs_shift_skb(skb, x.pkt.l4, cp, false))
+		return NF_DROP;
+	if (READ_ONCE(cp->flags) & LVS_CONN_FULLNAT)
+		return lvs_fullnat_request(&x, cp);
+	if (!begun)
+		lvs_conn_packet(&x, cp, LVS_DIR_IN);
+	return lvs_xmit_tunnel(&x, cp);
+}
+
+/* -------------------------------------------------------------- forwarding -- */
+
+/* All checks have passed: rewrites the packet and sends it by @dst.  @flags are those of @cp. */
+static __always_inline unsigned int lvs_fast_forward(struct net *net, struct sk_buff *skb, const struct lvs_pkt *p,
+						     struct lvs_conn *cp, u32 flags, struct dst_entry *dst, bool reply)
+{
+	const bool fullnat = flags & LVS_CONN_FULLNAT;
+	const u8 af = p->af;
+
+	if (p->proto == IPPROTO_TCP && unlikely(flags & LVS_CONN_LATE) && !lvs_shift_skb(skb, p->l4, cp, reply))
+		return NF_DROP;
+	lvs_ip_sent(net, skb, af, dst, reply && !fullnat);
 	if (af == AF_INET)
 		ip_decrease_ttl((struct iphdr *)skb->data);
 	else
 		((struct ipv6hdr *)skb->data)->hop_limit--;
-}
-
-/* All checks have passed: rewrites the packet and sends it by @dst. */
-static __always_inline unsigned int lvs_fast_forward(struct lvs_netns *ns, struct sk_buff *skb,
-						     const struct lvs_pkt *p, struct lvs_conn *cp, u8 af,
-						     struct dst_entry *dst, bool reply, bool fullnat, u32 hash)
-{
-	bool masq = reply || fullnat || lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ;
-
-	/* The frame may have been padded. */
-	if (unlikely(skb->len != p->end) && pskb_trim_rcsum(skb, p->end))
-		return NF_DROP;
-	if (unlikely(!lvs_writable(skb, p->l4 + (masq ? lvs_l4_header(p->proto) : 0))))
-		return NF_DROP;
-	if (p->proto == IPPROTO_TCP && unlikely(READ_ONCE(cp->flags) & LVS_CONN_LATE) &&
-	    !lvs_shift_skb(skb, p->l4, cp, reply))
-		return NF_DROP;
-	this_cpu_inc(cp->dest->stats->fast);
-	lvs_ip_received(ns->net, skb, af);
-	lvs_ip_sent(ns->net, skb, af, dst, reply && !fullnat);
-	lvs_fast_update_conn(skb, cp, reply);
-	lvs_fast_decrement_ttl(skb, af);
 	if (reply) {
 		lvs_count_out(cp->dest, p->end);
-		if (fullnat && p->proto == IPPROTO_TCP)
-			lvs_conn_follow(cp, (const struct tcphdr *)(skb->data + p->l4));
-		if (af == AF_INET && !fullnat && READ_ONCE(ns->net->ipv4.sysctl_ip_fwd_update_priority))
-			skb->priority = rt_tos2priority(ip_hdr(skb)->tos);
-		lvs_rewrite_headers(skb, p, af, lvs_end_addr(cp, af, LVS_VIRTUAL), cp->vport,
-				    lvs_delta_invert(cp->in), true);
+		if (af == AF_INET && !fullnat && READ_ONCE(net->ipv4.sysctl_ip_fwd_update_priority))
+			skb->priority = rt_tos2priority(((struct iphdr *)skb->data)->tos);
+		lvs_rewrite_headers(skb, p, af, lvs_end_addr(cp, af, LVS_VIRTUAL), cp->vport, lvs_delta_invert(cp->in), true);
 	} else {
 		lvs_count_in(cp->dest, p->end);
-		if (masq)
+		if ((flags & IP_VS_CONN_F_FWD_MASK) == IP_VS_CONN_F_MASQ)
 			lvs_rewrite_headers(skb, p, af, lvs_end_addr(cp, af, LVS_REAL), cp->dport, cp->in, false);
 	}
 	if (fullnat)
 		lvs_rewrite_client(skb, p, af, cp, reply);
-	return lvs_fast_send(skb, dst, af, hash);
+	return lvs_fast_send(skb, dst, af, cp, reply);
 }
 
-/* Like lvs_fast_forward(), but encapsulates the packet. */
-static noinline unsigned int lvs_fast_tunnel(struct sk_buff *skb, struct lvs_conn *cp)
+/* May a packet that begins or ends something take @way?  Retries and the reuse of a port are left to the slow path. */
+static __always_inline bool lvs_fast_may_change(const struct lvs_way *way, u8 proto, u8 tcp, u32 flags, bool reply)
 {
-	struct lvs_ctx x;
-
-	lvs_fast_ctx(&x, skb, cp);
-	if (unlikely(skb->len != x.pkt.end) && pskb_trim_rcsum(skb, x.pkt.end))
-		return NF_DROP;
-	this_cpu_inc(cp->dest->stats->fast);
-	lvs_ip_received(x.ns->net, skb, cp->af);
-	lvs_count_in(cp->dest, x.pkt.end);
-	lvs_fast_update_conn(skb, cp, false);
-	return lvs_xmit_tunnel(&x, cp);
+	if (unlikely(way->key.kind == LVS_WAY_STEADY || proto == IPPROTO_SCTP || flags & LVS_CONN_LATE))
+		return false;
+	if (tcp & LVS_TCP_SYN && (!reply || way->key.kind != LVS_WAY_CLEAR))
+		return false;
+	return !(tcp & LVS_TCP_RST && flags & LVS_CONN_UNANSWERED);
 }
 
-/* A mark may select another route.  Tunnel metadata is attached as a dst. */
-static __always_inline bool lvs_fast_usual_skb(const struct sk_buff *skb)
+/* The route to the server, if the request can leave by it; else NULL. */
+static __always_inline struct dst_entry *lvs_fast_to_server(const struct net *net, const struct sk_buff *skb,
+							    const struct lvs_dest *dest, u8 af, bool tunnel)
 {
-	return likely(skb->pkt_type == PACKET_HOST && !skb->mark && !skb_dst(skb) && !skb_nfct(skb) &&
-		      !skb_vlan_tag_present(skb) && !skb_shared(skb));
+	const struct lvs_route *rt = lvs_route_direct(net, dest, af);
+	u32 mtu;
+
+	if (unlikely(!rt))
+		return NULL;
+	mtu = af == AF_INET ? rt->mtu : dst_mtu(rt->dst);
+	return lvs_fast_fits(skb, tunnel ? lvs_tunnel_mtu(dest, mtu) : mtu) ? rt->dst : NULL;
 }
 
-/* Each early return needs unlikely(), or gcc optimises the forwarding code for size. */
-static __always_inline unsigned int lvs_fast_try(struct lvs_netns *ns, struct sk_buff *skb, struct lvs_conn *cp,
-						 union lvs_offload offload, u32 hash, u8 af, u8 proto, bool reply, bool fullnat)
+/* @begun: this packet has made @cp.  NF_ACCEPT: nothing has changed. */
+static __always_inline unsigned int lvs_fast_try(struct lvs_fast *f, struct sk_buff *skb, const struct lvs_pkt *p,
+						 struct lvs_conn *cp, bool reply, bool begun)
 {
-	const struct lvs_fast_path *path;
-	const struct lvs_route *rt;
-	struct dst_entry *dst;
-	bool tunnel = !reply && !fullnat && lvs_conn_fwd(cp) == IP_VS_CONN_F_TUNNEL;
-	u8 outer = tunnel ? cp->daf : af;
-	struct lvs_pkt p;
-	u32 cookie, mtu;
+	enum { WELL = LVS_SERVER_AVAILABLE, UNWELL = LVS_SERVER_SILENT };
+	const u32 looks = LVS_CONN_GATED | LVS_CONN_HEADER_DUE | LVS_CONN_QUERY;
+	const u32 flags = READ_ONCE(cp->flags), fwd = flags & IP_VS_CONN_F_FWD_MASK;
+	const u8 af = p->af, tcp = p->proto == IPPROTO_TCP ? skb->data[p->l4 + LVS_TCP_FLAGS] : 0;
+	struct lvs_dest *dest = cp->dest;
+	struct net *net = f->ns->net;
+	struct dst_entry *dst = NULL;
+	const struct lvs_way *way;
+	bool is_steady, updates;
 
-	if (!lvs_fast_usual_skb(skb) || !lvs_fast_parse(skb, af, proto, &p) || unlikely(p.ttl <= 1) ||
-	    !lvs_flow_is(cp, &p, af, reply, fullnat))
+	if (unlikely(flags & LVS_FAST_NOT || !dest || (READ_ONCE(dest->server.flags) & (WELL | UNWELL)) != WELL ||
+		     (reply && (fwd != IP_VS_CONN_F_MASQ || READ_ONCE(cp->is_narrow)))))
 		return NF_ACCEPT;
-	/* ip_rcv() drops a packet whose sum is wrong. */
-	if (af == AF_INET && unlikely(ip_fast_csum(skb->data, 5)))
-		return NF_ACCEPT;
-	path = lvs_offload_path(ns, cp, offload, af, reply);
-	if (unlikely(!path || path->iif != skb->dev->ifindex || !lvs_fast_steady(skb, &p, cp)))
-		return NF_ACCEPT;
-	if (reply) {
-		dst = path->dst;
-		cookie = path->cookie;
-		mtu = path->mtu;
-	} else {
-		rt = rcu_dereference(cp->dest->route);	/* the slow path has made it */
-		if (unlikely(!rt))
+	way = lvs_way_of(f, cp, skb, af, reply);
+	if (unlikely(!way)) {
+		lvs_routing_renew(f, skb, cp, reply);
+		way = lvs_way_of(f, cp, skb, af, reply);
+		if (!way)
 			return NF_ACCEPT;
-		dst = rt->dst;
-		cookie = rt->cookie;
-		mtu = rt->mtu;
 	}
-	if (unlikely(!lvs_dst_holds(dst, cookie, outer)))
+	if (reply)
+		dst = lvs_fast_fits(skb, af == AF_INET ? way->hop.mtu : min(way->hop.mtu, dst_mtu(way->dst))) ? way->dst : NULL;
+	else if (likely(fwd == IP_VS_CONN_F_MASQ || fwd == IP_VS_CONN_F_DROUTE))
+		dst = lvs_fast_to_server(net, skb, dest, af, false);
+	else if (fwd == IP_VS_CONN_F_TUNNEL)
+		dst = lvs_fast_to_server(net, skb, dest, cp->daf, true);
+	is_steady = !(flags & (reply ? looks | LVS_CONN_UNANSWERED : looks)) && lvs_fast_is_steady(skb, p, tcp, cp);
+	if (unlikely(!dst) || (!is_steady && !begun && !lvs_fast_may_change(way, p->proto, tcp, flags, reply)))
 		return NF_ACCEPT;
-	if (outer != AF_INET)
-		mtu = dst_mtu(dst);
-	if (unlikely(tunnel)) {
-		/* Rules of the other family see the outer packet. */
-		if (outer != af && !lvs_fast_may_skip(ns, lvs_family(outer), offload.kind))
-			return NF_ACCEPT;
-		if (!lvs_fast_fits(skb, p.end, lvs_tunnel_mtu(cp->dest, mtu)))
-			return NF_ACCEPT;
-		return lvs_fast_tunnel(skb, cp);
-	}
-	if (!lvs_fast_fits(skb, p.end, mtu))
-		return NF_ACCEPT;
-	return lvs_fast_forward(ns, skb, &p, cp, af, dst, reply, fullnat, hash);
+
+	this_cpu_inc(dest->stats->fast);
+	lvs_ip_received(net, skb, af);
+	updates = !is_steady || (u32)jiffies - READ_ONCE(cp->lastuse) >= LVS_LASTUSE_STEP;
+	if (fwd == IP_VS_CONN_F_TUNNEL || (updates && flags & LVS_CONN_FULLNAT))
+		return lvs_fast_hand_over(skb, cp, reply ? dst : NULL, begun);
+	if (reply && p->proto == IPPROTO_TCP && flags & LVS_CONN_FULLNAT)
+		lvs_conn_follow(cp, (const struct tcphdr *)(skb->data + p->l4));
+	if (!begun && updates)
+		lvs_fast_update(skb, cp, reply);
+	return lvs_fast_forward(net, skb, p, cp, flags, dst, reply);
 }
 
-/*
- * Family, protocol, direction and full NAT are constants in each copy of lvs_fast_try(), which makes it
- * shorter.  The copies are not in the hook, so that packets of other flows do not pay
- * for their stack frame.
- */
-#define LVS_FAST_TRY(name, af, proto, fullnat)							\
-	static noinline __flatten unsigned int name(struct lvs_netns *ns, struct sk_buff *skb,	\
-						    struct lvs_conn *cp, union lvs_offload offload,	\
-						    u32 hash)					\
-	{											\
-		if (offload.kind & LVS_OFFLOAD_REPLY)						\
-			return lvs_fast_try(ns, skb, cp, offload, hash, af, proto, true, fullnat);	\
-		return lvs_fast_try(ns, skb, cp, offload, hash, af, proto, false, fullnat);	\
+/* ---------------------------------------------------------------- the hook -- */
+
+/* Looks in the order of the slow path: for a request, a reply, and a service. */
+static __always_inline unsigned int lvs_fast_packet(struct lvs_fast *f, struct sk_buff *skb, u8 af, u8 proto, bool is_virtual)
+{
+	unsigned int verdict;
+	struct lvs_conn *cp = NULL;
+	const __be32 *from, *to;
+	bool begun = false;
+	struct lvs_pkt p __uninitialized;
+	u32 hash = 0;
+
+	if (!lvs_fast_receive(skb, af, proto, &p))
+		return NF_ACCEPT;
+	from = lvs_fast_addresses(skb, af);
+	to = from + (af == AF_INET ? 1 : 4);
+	if (is_virtual)
+		cp = lvs_conn_find_hash(f->ns, af, proto, from, p.sport, to, p.dport, &hash);
+	if (!cp) {
+		cp = lvs_conn_find_out(f->ns, af, proto, from, p.sport, to, p.dport);
+		if (cp)
+			return lvs_fast_try(f, skb, &p, cp, true, false);
+		if (!is_virtual || proto == IPPROTO_SCTP || (proto == IPPROTO_TCP && !(skb->data[p.l4 + LVS_TCP_FLAGS] & LVS_TCP_SYN)))
+			return NF_ACCEPT;
+		cp = lvs_fast_begin(f, skb, af, hash);
+		if (IS_ERR_OR_NULL(cp))
+			return cp ? NF_DROP : NF_ACCEPT;
+		begun = true;
+	}
+	verdict = lvs_fast_try(f, skb, &p, cp, false, begun);
+	if (unlikely(verdict == NF_ACCEPT) && begun)
+		WRITE_ONCE(cp->way[false], LVS_CONN_JUST_BEGUN);
+	return verdict;
+}
+
+static __always_inline unsigned int lvs_fast_count(const struct lvs_fast_device *d, u8 af, unsigned int verdict)
+{
+	if (likely(verdict != NF_ACCEPT)) {
+		this_cpu_inc(d->tally->taken);
+		return verdict;
+	}
+	this_cpu_inc(d->tally->others);
+	this_cpu_ptr(d->tally)->version[lvs_family(af)] = lvs_fast_version(d->fast, af);
+	smp_rmb();	/* pairs with lvs_fast_changed() */
+	return NF_ACCEPT;
+}
+
+/* Family and protocol are constants in each copy.  The copies are not in the hook, so that foreign packets do not pay for
+ * their stack frame. */
+#define LVS_FAST_COPY(name, af, proto)									\
+	static noinline __flatten unsigned int name(const struct lvs_fast_device *d, struct sk_buff *skb,	\
+						    bool is_virtual)					\
+	{												\
+		return lvs_fast_count(d, af, lvs_fast_packet(d->fast, skb, af, proto, is_virtual));	\
 	}
 
-LVS_FAST_TRY(lvs_fast_tcp4, AF_INET, IPPROTO_TCP, false)
-LVS_FAST_TRY(lvs_fast_udp4, AF_INET, IPPROTO_UDP, false)
-LVS_FAST_TRY(lvs_fast_sctp4, AF_INET, IPPROTO_SCTP, false)
-LVS_FAST_TRY(lvs_fast_tcp6, AF_INET6, IPPROTO_TCP, false)
-LVS_FAST_TRY(lvs_fast_udp6, AF_INET6, IPPROTO_UDP, false)
-LVS_FAST_TRY(lvs_fast_sctp6, AF_INET6, IPPROTO_SCTP, false)
-LVS_FAST_TRY(lvs_fast_fullnat_tcp4, AF_INET, IPPROTO_TCP, true)
-LVS_FAST_TRY(lvs_fast_fullnat_udp4, AF_INET, IPPROTO_UDP, true)
-LVS_FAST_TRY(lvs_fast_fullnat_tcp6, AF_INET6, IPPROTO_TCP, true)
-LVS_FAST_TRY(lvs_fast_fullnat_udp6, AF_INET6, IPPROTO_UDP, true)
+LVS_FAST_COPY(lvs_fast_tcp4, AF_INET, IPPROTO_TCP)
+LVS_FAST_COPY(lvs_fast_udp4, AF_INET, IPPROTO_UDP)
+LVS_FAST_COPY(lvs_fast_sctp4, AF_INET, IPPROTO_SCTP)
+LVS_FAST_COPY(lvs_fast_tcp6, AF_INET6, IPPROTO_TCP)
+LVS_FAST_COPY(lvs_fast_udp6, AF_INET6, IPPROTO_UDP)
+LVS_FAST_COPY(lvs_fast_sctp6, AF_INET6, IPPROTO_SCTP)
 
 static __always_inline unsigned int lvs_fast_other(const struct lvs_fast_device *d)
 {
@@ -269,42 +295,23 @@ static __always_inline unsigned int lvs_fast_other(const struct lvs_fast_device 
 
 static __always_inline unsigned int lvs_fast(const struct lvs_fast_device *d, struct sk_buff *skb, u8 af)
 {
-	const u32 at = af == AF_INET ? offsetof(struct iphdr, saddr) : offsetof(struct ipv6hdr, saddr);
 	const u32 words = af == AF_INET ? 1 : 4;
-	const struct lvs_fast *f = d->fast;
-	const struct lvs_flowtable *flows = rcu_dereference(f->flows);
-	const struct lvs_flow *flow;
-	union lvs_offload offload;
-	struct lvs_conn *cp;
-	const __be32 *addr;
-	u64 hash;
+	const __be32 *to = lvs_fast_addresses(skb, af) + words;
+	const __be16 *ports = (const __be16 *)(to + words);
+	bool is_virtual;
+	u8 proto;
 
-	if (unlikely(skb_headlen(skb) < at + 4 * (2 * words + 1)))
+	if (unlikely(skb_headlen(skb) < (af == AF_INET ? sizeof(struct lvs_usual4) : sizeof(struct lvs_usual6))))
 		return lvs_fast_other(d);
-	addr = (const __be32 *)(skb->data + at);
-	hash = lvs_flow_hash(f, af, addr, addr + words, (__force u32)addr[2 * words]);
-	flow = &flows->at[hash >> flows->shift];
-	if (READ_ONCE(flow->tag) != lvs_flow_tag(hash))
+	is_virtual = test_bit(lvs_fast_end_bit(af, to, ports[1]), d->fast->ends);
+	if (!is_virtual && !lvs_conn_table_may_be_reply(&d->fast->ns->conns, ports[0]))
 		return lvs_fast_other(d);
-	cp = rcu_dereference_raw(flow->cp);
-	if (unlikely((unsigned long)cp <= LVS_FLOW_BUSY))
-		return lvs_fast_other(d);
-	offload.all = READ_ONCE(flow->offload.all);
-	smp_rmb();	/* pairs with lvs_flow_write() */
-	/* Check the expiry early: every packet of a slow flow finds its offload expired. */
-	if (unlikely(READ_ONCE(flow->cp) != cp || lvs_offload_is_over(offload)))
-		return lvs_fast_other(d);
-	this_cpu_inc(d->tally->offloaded);
-	if (READ_ONCE(cp->flags) & LVS_CONN_FULLNAT) {
-		if (cp->proto == IPPROTO_UDP)
-			return (af == AF_INET ? lvs_fast_fullnat_udp4 : lvs_fast_fullnat_udp6)(f->ns, skb, cp, offload, (u32)hash);
-		return (af == AF_INET ? lvs_fast_fullnat_tcp4 : lvs_fast_fullnat_tcp6)(f->ns, skb, cp, offload, (u32)hash);
-	}
-	if (cp->proto == IPPROTO_UDP)
-		return (af == AF_INET ? lvs_fast_udp4 : lvs_fast_udp6)(f->ns, skb, cp, offload, (u32)hash);
-	if (likely(cp->proto == IPPROTO_TCP))
-		return (af == AF_INET ? lvs_fast_tcp4 : lvs_fast_tcp6)(f->ns, skb, cp, offload, (u32)hash);
-	return (af == AF_INET ? lvs_fast_sctp4 : lvs_fast_sctp6)(f->ns, skb, cp, offload, (u32)hash);
+	proto = lvs_fast_protocol(skb, af);
+	if (proto == IPPROTO_TCP)
+		return (af == AF_INET ? lvs_fast_tcp4 : lvs_fast_tcp6)(d, skb, is_virtual);
+	if (proto == IPPROTO_UDP)
+		return (af == AF_INET ? lvs_fast_udp4 : lvs_fast_udp6)(d, skb, is_virtual);
+	return (af == AF_INET ? lvs_fast_sctp4 : lvs_fast_sctp6)(d, skb, is_virtual);
 }
 
 unsigned int lvs_fast_hook(void *priv, struct sk_buff *skb, const struct nf_hook_state *state)

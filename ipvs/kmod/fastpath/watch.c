@@ -11,9 +11,22 @@
 
 #include "fastpath/fastpath.h"
 #include "fastpath/firewall.h"
-#include "fastpath/flowtable.h"
 #include "fastpath/hooks.h"
+#include "fastpath/listener.h"
 #include "fastpath/watch.h"
+#include "fastpath/way.h"
+
+enum {
+	LVS_FAST_TRIAL = 4 * HZ,	/* the benefit of a hook is evaluated this often */
+	LVS_FAST_WORTH = 12,		/* a packet that the hook takes saves its cost for this many others */
+	LVS_FAST_FEW = 1024,		/* fewer other packets in LVS_FAST_TRIAL are negligible */
+	LVS_FAST_REST = 28 * HZ,	/* a hook that cost too much is removed for this long */
+};
+
+/* NETCONF has forwarding and rp_filter.  The kernel counts the changes of IPv4's routes and rules itself. */
+#define LVS_GROUP(name) (1U << (RTNLGRP_##name - 1))
+#define LVS_ROUTE_GROUPS (LVS_GROUP(LINK) | LVS_GROUP(NEXTHOP) | LVS_GROUP(IPV4_IFADDR) | LVS_GROUP(IPV4_NETCONF) | \
+			  LVS_GROUP(IPV6_IFADDR) | LVS_GROUP(IPV6_NETCONF) | LVS_GROUP(IPV6_ROUTE) | LVS_GROUP(IPV6_RULE))
 
 /* These hooks do not change IPVS packets, so they do not block the fast path:
  *  - AppArmor's hook looks only at packets that a SECMARK rule has marked.
@@ -120,7 +133,9 @@ void lvs_fast_scan_hooks(struct lvs_fast *f)
 	lvs_firewall_update(f, n_known);
 	for (family = LVS_V4; family < LVS_FAMILIES; family++) {
 		WRITE_ONCE(f->known[family], all_known[family] ? seq : 0);
-		WRITE_ONCE(f->clear[family], f->blocker[family][0] ? 0 : seq);
+		/* The test is for kernels whose lvs_hook_seq() can miss a hook. */
+		if (xchg(&f->clear[family], f->blocker[family][0] ? 0 : seq) && f->blocker[family][0])
+			lvs_fast_changed(f);
 	}
 	WRITE_ONCE(f->scanned, seq);
 }
@@ -140,7 +155,7 @@ static void lvs_fast_device_del(struct lvs_fast *f, struct lvs_fast_device *d)
 {
 	if (!d->rests)
 		nf_unregister_net_hook(f->ns->net, &d->ops);
-	list_del(&d->list);
+	xa_erase(&f->devices, (u32)d->ops.dev->ifindex);
 	call_rcu(&d->rcu, lvs_fast_device_free);
 }
 
@@ -151,52 +166,45 @@ static bool lvs_fast_device_pays(struct lvs_fast_device *d)
 	int cpu;
 
 	for_each_possible_cpu(cpu) {
-		sum.offloaded += READ_ONCE(per_cpu_ptr(d->tally, cpu)->offloaded);
+		sum.taken += READ_ONCE(per_cpu_ptr(d->tally, cpu)->taken);
 		sum.others += READ_ONCE(per_cpu_ptr(d->tally, cpu)->others);
 	}
 	d->before = sum;
-	return sum.others - before.others <= LVS_FAST_FEW + LVS_FAST_WORTH * (sum.offloaded - before.offloaded);
+	return sum.others - before.others <= LVS_FAST_FEW + LVS_FAST_WORTH * (sum.taken - before.taken);
 }
 
 /* Must be called with f->devices_lock held. */
 static void lvs_fast_device_judge(struct lvs_fast *f, struct lvs_fast_device *d)
 {
-	if (time_before(jiffies, d->since + (d->rests ? LVS_FAST_REST : LVS_FAST_UNUSED)))
+	if (time_before(jiffies, d->since + (d->rests ? LVS_FAST_REST : LVS_FAST_TRIAL)))
 		return;
 	d->since = jiffies;
 	if (d->rests) {
-		d->rests = nf_register_net_hook(f->ns->net, &d->ops);
+		lvs_fast_device_del(f, d);	/* the next packet asks for the hook again */
 	} else if (!lvs_fast_device_pays(d)) {
 		nf_unregister_net_hook(f->ns->net, &d->ops);
-		d->rests = true;
+		WRITE_ONCE(d->rests, true);
 	}
-}
-
-static struct lvs_fast_device *lvs_fast_device_of(struct lvs_fast *f, const struct net_device *dev)
-{
-	struct lvs_fast_device *d;
-
-	list_for_each_entry(d, &f->devices, list)
-		if (d->ops.dev == dev)
-			return d;
-	return NULL;
 }
 
 /*
  * Ignores errors: without the hook, the packets of the device take the slow path.
  *
  * Must be called with f->devices_lock held, which also holds the device: the kernel unlists a
- * device before it calls lvs_fast_device_gone(), and that function waits for the lock.
+ * device before it calls lvs_fast_device_event(), and that function waits for the lock.
  */
 static void lvs_fast_device_add(struct lvs_fast *f, int iif)
 {
 	struct lvs_fast_device *d;
 	struct net_device *dev;
+	bool is_port;
 
 	rcu_read_lock();
 	dev = dev_get_by_index_rcu(f->ns->net, iif);
+	/* The hook would take the packets away from a bridge or a bond. */
+	is_port = dev && netdev_master_upper_dev_get_rcu(dev);
 	rcu_read_unlock();
-	if (!dev || lvs_fast_device_of(f, dev))
+	if (!dev || xa_load(&f->devices, (u32)iif))
 		return;
 	d = kzalloc(sizeof(*d), GFP_KERNEL);
 	if (!d)
@@ -210,48 +218,31 @@ static void lvs_fast_device_add(struct lvs_fast *f, int iif)
 	d->ops.hooknum = NF_NETDEV_INGRESS;
 	d->ops.priority = INT_MAX;	/* run last, so ingress rules see every packet */
 	d->ops.dev = dev;
-	if (!d->tally || nf_register_net_hook(f->ns->net, &d->ops))
+	if (!d->tally || xa_insert(&f->devices, (u32)iif, d, GFP_KERNEL))
 		lvs_fast_device_free(&d->rcu);
 	else
-		list_add(&d->list, &f->devices);
+		WRITE_ONCE(d->rests, is_port || nf_register_net_hook(f->ns->net, &d->ops));
 }
 
-static void lvs_fast_devices_clear(struct lvs_fast *f)
+/* @anew: removes all hooks.  Packets ask for those that they still need. */
+static void lvs_fast_devices_update(struct lvs_fast *f, bool anew)
 {
-	struct lvs_fast_device *d, *next;
-
-	list_for_each_entry_safe(d, next, &f->devices, list)
-		lvs_fast_device_del(f, d);
-}
-
-/* @unused: no flow needs the hooks.  Returns whether any device has one afterwards. */
-static bool lvs_fast_devices_update(struct lvs_fast *f, bool unused)
-{
-	const struct lvs_fast_path *path;
 	struct lvs_fast_device *d;
-	bool any;
-	int iif;
-	u32 i;
+	unsigned long i;
 
 	mutex_lock(&f->devices_lock);
-	if (unused || f->stopped)
-		lvs_fast_devices_clear(f);
-	list_for_each_entry(d, &f->devices, list)
-		lvs_fast_device_judge(f, d);
-	for (i = 1; i < LVS_FAST_PATHS && !f->stopped; i++) {
-		rcu_read_lock();
-		path = rcu_dereference(f->path[i]);
-		iif = path ? path->iif : 0;
-		rcu_read_unlock();
-		if (iif)
-			lvs_fast_device_add(f, iif);
+	xa_for_each(&f->devices, i, d) {
+		if (anew)
+			lvs_fast_device_del(f, d);
+		else
+			lvs_fast_device_judge(f, d);
 	}
-	any = !list_empty(&f->devices);
+	if (!READ_ONCE(f->stopped))
+		lvs_fast_device_add(f, xchg(&f->wanted, 0));
 	mutex_unlock(&f->devices_lock);
-	return any;
 }
 
-/* In mode ALWAYS or with a permit, a packet offloads its flow when it has passed the hooks of others. */
+/* In mode ALWAYS or with a permit, a packet shows its way when it has passed the hooks of others. */
 static void lvs_fast_post_update(struct lvs_fast *f)
 {
 	struct lvs_netns *ns = f->ns;
@@ -259,7 +250,8 @@ static void lvs_fast_post_update(struct lvs_fast *f)
 
 	mutex_lock(&ns->lock);
 	for (family = LVS_V4; family < LVS_FAMILIES; family++) {
-		bool want = READ_ONCE(f->wants_post[family]) && ns->n_services[family] && !ns->dying;
+		bool want = READ_ONCE(f->wants_post[family]) && ns->n_services[family] && !ns->dying &&
+			    (f->blocker[LVS_V4][0] || f->blocker[LVS_V6][0]);
 
 		if (want == f->has_post[family])
 			continue;
@@ -272,59 +264,38 @@ static void lvs_fast_post_update(struct lvs_fast *f)
 	mutex_unlock(&ns->lock);
 }
 
-/* ----------------------------------------------------------- the flowtable -- */
+/* ----------------------------------------------------------- the work item -- */
 
-static struct lvs_flowtable *lvs_flowtable_alloc(u32 bits)
+/* The settings whose change nobody announces. */
+static u32 lvs_fast_settings(const struct lvs_netns *ns)
 {
-	struct lvs_flowtable *flows = kvzalloc(struct_size(flows, at, 1UL << bits), GFP_KERNEL_ACCOUNT);
-
-	if (flows) {
-		flows->shift = 64 - bits;
-		flows->made = jiffies;
-	}
-	return flows;
-}
-
-/* Enlarges the table if hash collisions have evicted many flows.  Also replaces the table after
- * LVS_FAST_RENEW.  The new table is empty: each flow is offloaded again with its next packet. */
-static void lvs_flowtable_update(struct lvs_fast *f)
-{
-	struct lvs_flowtable *old = rcu_dereference_protected(f->flows, true);
-	u32 bits = 64 - old->shift;
-	struct lvs_flowtable *new;
-
-	if (atomic_xchg(&f->replaced, 0) >= 1 << bits >> 3 && bits < LVS_FLOW_BITS_MAX)
-		bits = min_t(u32, bits + 2, LVS_FLOW_BITS_MAX);
-	else if (jiffies - old->made < LVS_FAST_RENEW)
-		return;
-	new = lvs_flowtable_alloc(bits);
-	if (!new)
-		return;
-	rcu_assign_pointer(f->flows, new);
-	lvs_free_array_rcu(old);
+	return (u32)READ_ONCE(ns->sysctl.fast_path) << 3 | !READ_ONCE(ns->sysctl.snat_reroute) << 2 | lvs_ipsec_blocks(ns->net);
 }
 
 static void lvs_fast_watch(struct work_struct *work)
 {
 	struct lvs_fast *f = container_of(to_delayed_work(work), struct lvs_fast, watch);
-	bool unused = f->has_hooks && time_after_eq(jiffies, READ_ONCE(f->granted) + LVS_FAST_UNUSED);
+	bool is_asked = xchg(&f->watch_asked, 0);
+	u32 settings = lvs_fast_settings(f->ns);
+	bool anew = READ_ONCE(f->stopped) || settings != f->settings;
 
-	xchg(&f->watch_asked, 0);
-	/* The next offload makes a new path, which asks for the hooks again. */
-	if (unused) {
-		WRITE_ONCE(f->wants_post[LVS_V4], false);
-		WRITE_ONCE(f->wants_post[LVS_V6], false);
-		lvs_fast_forget(f->ns, NULL);
-	}
-	lvs_flowtable_update(f);
+	f->settings = settings;
+	if (READ_ONCE(f->stopped))
+		lvs_listener_stop(&f->routes);
+	else
+		lvs_listener_start(&f->routes, NETLINK_ROUTE, LVS_ROUTE_GROUPS);	/* else the next run tries again */
+	if (anew)
+		lvs_fast_changed(f);
+	lvs_fast_devices_update(f, anew);
+	lvs_ways_sweep(f);
 	lvs_fast_post_update(f);
-	f->has_hooks = lvs_fast_devices_update(f, unused) || f->has_post[LVS_V4] || f->has_post[LVS_V6];
 	mutex_lock(&f->ns->lock);
-	lvs_fast_scan_hooks(f);
+	if (is_asked || f->scanned != lvs_hook_seq(f->ns->net) || !__is_defined(LVS_HAVE_HOOK_SEQ))
+		lvs_fast_scan_hooks(f);
 	lvs_firewall_notify(f);
 	mutex_unlock(&f->ns->lock);
-	if (f->has_hooks)
-		queue_delayed_work(lvs_wq, &f->watch, __is_defined(LVS_HAVE_HOOK_SEQ) ? LVS_FAST_UNUSED : HZ / 2);
+	if (!xa_empty(&f->devices))
+		queue_delayed_work(lvs_wq, &f->watch, HZ / 2);
 }
 
 /* Must be called with ns->lock held. */
@@ -350,6 +321,7 @@ void lvs_fast_report(struct lvs_service *svc, struct lvs_fast_report *out)
 		lvs_fast_scan_hooks(f);
 	out->mode = lvs_fast_mode(svc);
 	out->blocker = out->mode == LVSD_IPVS_FAST_AUTO && blocker[0] && !lvs_fast_is_permitted(f, svc) ? blocker : NULL;
+	out->cause = jiffies - READ_ONCE(svc->caused) < 10 * HZ ? READ_ONCE(svc->cause) : LVSD_IPVS_CAUSE_NONE;
 	out->packets = 0;
 	list_for_each_entry(s, &svc->pool.servers, list)
 		for_each_possible_cpu(cpu)
@@ -380,18 +352,13 @@ void lvs_fast_start(struct lvs_netns *ns)
 		f = kvzalloc(sizeof(*f), GFP_KERNEL_ACCOUNT);
 		if (!f)
 			return;		/* all packets take the slow path */
-		RCU_INIT_POINTER(f->flows, lvs_flowtable_alloc(LVS_FLOW_BITS_MIN));
-		if (!rcu_access_pointer(f->flows)) {
-			kvfree(f);
-			return;
-		}
 		f->ns = ns;
-		f->key = get_random_u64();
+		f->routes = (struct lvs_listener){ .fast = f, .changed = lvs_fast_changed };
+		f->firewall.rules = (struct lvs_listener){ .fast = f, .changed = lvs_firewall_changed };
 		/* lvsd must not take the firewall for one that it has judged with an earlier module. */
 		atomic_set(&f->firewall.serial, (int)(get_random_u32() | 1));
-		spin_lock_init(&f->lock);
 		mutex_init(&f->devices_lock);
-		INIT_LIST_HEAD(&f->devices);
+		xa_init(&f->devices);
 		INIT_DELAYED_WORK(&f->watch, lvs_fast_watch);
 		lvs_fast_init_hooks(f);
 		smp_store_release(&ns->fast, f);
@@ -408,7 +375,7 @@ void lvs_fast_stop(struct lvs_netns *ns)
 	lvs_fast_watch_soon(ns->fast);
 }
 
-void lvs_fast_device_gone(struct lvs_netns *ns, const struct net_device *dev)
+void lvs_fast_device_event(struct lvs_netns *ns, const struct net_device *dev)
 {
 	struct lvs_fast *f = smp_load_acquire(&ns->fast);
 	struct lvs_fast_device *d;
@@ -416,10 +383,12 @@ void lvs_fast_device_gone(struct lvs_netns *ns, const struct net_device *dev)
 	if (!f)
 		return;
 	mutex_lock(&f->devices_lock);
-	d = lvs_fast_device_of(f, dev);
+	d = xa_load(&f->devices, (u32)dev->ifindex);
 	if (d)
 		lvs_fast_device_del(f, d);
 	mutex_unlock(&f->devices_lock);
+	lvs_fast_changed(f);
+	lvs_ways_sweep(f);
 }
 
 void lvs_fast_end(struct lvs_netns *ns)
@@ -428,18 +397,11 @@ void lvs_fast_end(struct lvs_netns *ns)
 
 	if (!f)
 		return;
-	lvs_firewall_end(f);		/* it queues the work item */
+	lvs_listener_stop(&f->firewall.rules);	/* it queues the work item */
 	cancel_delayed_work_sync(&f->watch);
-	mutex_lock(&f->devices_lock);
-	lvs_fast_devices_clear(f);
-	mutex_unlock(&f->devices_lock);
+	lvs_listener_stop(&f->routes);
+	lvs_fast_devices_update(f, true);
 	lvs_fast_post_update(f);	/* unregisters the hooks, because ns->dying is set */
-	lvs_fast_forget(ns, NULL);
-}
-
-void lvs_fast_free(struct lvs_netns *ns)
-{
-	if (ns->fast)
-		lvs_free_array(rcu_dereference_protected(ns->fast->flows, true));
-	kvfree(ns->fast);
+	lvs_fast_changed(f);
+	lvs_ways_sweep(f);
 }

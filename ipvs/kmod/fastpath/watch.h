@@ -7,6 +7,7 @@
 
 struct lvs_fast_report {
 	u32 mode;			/* enum lvsd_ipvs_fast */
+	u32 cause;			/* enum lvsd_ipvs_cause */
 	u32 packets;
 	const char *blocker;		/* NULL: none; valid while ns->lock is held */
 };
@@ -15,10 +16,9 @@ void lvs_fast_report(struct lvs_service *svc, struct lvs_fast_report *out);
 /* [config] Finds the foreign hooks now. */
 void lvs_fast_scan_hooks(struct lvs_fast *f);
 
-/* When the namespace ends; free() a grace period later. */
+/* When the namespace ends.  ns->fast may be freed a grace period later. */
 void lvs_fast_end(struct lvs_netns *ns);
-void lvs_fast_free(struct lvs_netns *ns);
-/* Under RTNL: @dev leaves the namespace. */
-void lvs_fast_device_gone(struct lvs_netns *ns, const struct net_device *dev);
+/* Under RTNL: @dev goes down, gets a master or leaves the namespace.  Removes its hook, and all ways. */
+void lvs_fast_device_event(struct lvs_netns *ns, const struct net_device *dev);
 
 #endif

@@ -10,10 +10,10 @@
 #include <net/ndisc.h>
 #include <net/neighbour.h>
 
+#include "conn/conn_table.h"
 #include "table/netns_ipvs.h"
 
-unsigned int lvs_fast_send_uncached(struct neighbour *n, struct sk_buff *skb, bool other_family);
-unsigned int lvs_fast_send_rare(struct sk_buff *skb, struct dst_entry *dst, u8 af);
+unsigned int lvs_fast_send_rare(struct sk_buff *skb, struct neighbour *n, u8 af, u32 *way);
 
 /* Updates /proc/net/snmp as the IP layer would have. */
 static __always_inline void lvs_ip_received(struct net *net, const struct sk_buff *skb, u8 af)
@@ -53,7 +53,7 @@ static __always_inline void lvs_ip_sent(struct net *net, const struct sk_buff *s
 }
 
 /* The neighbour of the next hop, if the kernel has one in the family of the packet. */
-static __always_inline struct neighbour *lvs_next_hop(struct dst_entry *dst, const struct sk_buff *skb, u8 af)
+static __always_inline struct neighbour *lvs_neighbour(struct dst_entry *dst, const struct sk_buff *skb, u8 af)
 {
 	const struct rtable *rt = container_of(dst, struct rtable, dst);
 
@@ -68,9 +68,9 @@ static __always_inline struct neighbour *lvs_next_hop(struct dst_entry *dst, con
 	return NULL;
 }
 
-/* The packet is already modified, so an error drops it, as in the slow path. */
-static __always_inline unsigned int lvs_fast_send(struct sk_buff *skb, struct dst_entry *dst, u8 af,
-						  u32 hash)
+/* The packet is already modified, so an error drops it, as in the slow path.  @cp may be NULL for a request. */
+static __always_inline __flatten unsigned int lvs_fast_send(struct sk_buff *skb, struct dst_entry *dst, u8 af,
+							    struct lvs_conn *cp, bool reply)
 {
 	struct net_device *dev = dst->dev;
 	struct neighbour *n;
@@ -82,15 +82,13 @@ static __always_inline unsigned int lvs_fast_send(struct sk_buff *skb, struct ds
 	skb_orphan(skb);
 	skb_clear_tstamp(skb);
 	/* Saves the queueing layer from computing a flow hash. */
-	if (!skb->hash && hash)
-		__skb_set_sw_hash(skb, hash, true);
+	if (!skb->hash && cp)
+		__skb_set_sw_hash(skb, cp->node.hash, true);
 	skb->dev = dev;
 	skb_dst_set_noref(skb, dst);
-	n = lvs_next_hop(dst, skb, af);
-	if (unlikely(!n))
-		return lvs_fast_send_rare(skb, dst, af);
-	if (unlikely(!(READ_ONCE(n->nud_state) & NUD_CONNECTED) || !READ_ONCE(n->hh.hh_len)))
-		return lvs_fast_send_uncached(n, skb, false);
+	n = lvs_neighbour(dst, skb, af);
+	if (unlikely(!n || !(READ_ONCE(n->nud_state) & NUD_CONNECTED) || !READ_ONCE(n->hh.hh_len)))
+		return lvs_fast_send_rare(skb, n, af, reply ? &cp->way[true] : NULL);
 	neigh_hh_output(&n->hh, skb);
 	return NF_STOLEN;
 }

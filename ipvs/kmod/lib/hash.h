@@ -39,6 +39,7 @@ static __always_inline u32 lvs_hash_words(const struct lvs_hash_key *key,
 	u64 tail = (u64)n << 59;
 	unsigned int i;
 
+#pragma GCC unroll 5
 	for (i = 0; i < n; i++) {
 		d ^= word[i];
 		LVS_SIPROUND(a, b, c, d);

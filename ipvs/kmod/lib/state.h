@@ -62,10 +62,10 @@ enum { LVS_TCP_FIN = 0x01, LVS_TCP_SYN = 0x02, LVS_TCP_RST = 0x04, LVS_TCP_ACK =
 /* Byte 13 of the TCP header at @off.  -1: the header is incomplete. */
 static inline int lvs_tcp_flags(const struct lvs_buf *buf, u32 off)
 {
-	u8 copy[LVS_TCP_HEADER];
-	const u8 *h = lvs_peek(buf, off, sizeof(copy), copy);
+	u8 copy;
+	const u8 *flags = (u64)off + LVS_TCP_HEADER <= lvs_buf_len(buf) ? lvs_peek(buf, off + LVS_TCP_FLAGS, 1, &copy) : NULL;
 
-	return h ? h[LVS_TCP_FLAGS] : -1;
+	return flags ? *flags : -1;
 }
 
 enum lvs_tcp_event lvs_tcp_event(u8 flags);

@@ -45,8 +45,8 @@ void lvs_wheel_add(struct lvs_wheel *d, struct lvs_wheel_node *n, u32 now, u32 t
 		tick = d->now;
 	else if (tick - d->now >= LVS_WHEEL_SLOTS)
 		tick = d->now + LVS_WHEEL_SLOTS - 1;
-	n->at = tick;
-	n->kind = kind;
+	n->at = (u16)tick;
+	n->kind = (u8)kind;
 	list_add_tail(&n->list, &l->slot[tick % LVS_WHEEL_SLOTS]);
 	if (!l->count++ || (s32)(tick - l->first) < 0)
 		l->first = tick;

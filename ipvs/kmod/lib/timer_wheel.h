@@ -28,8 +28,8 @@ enum { LVS_WHEEL_SLOTS = 256 };		/* a power of two */
 /* Embedded in each of the owner's objects.  Must be zeroed before it is first filed. */
 struct lvs_wheel_node {
 	struct list_head list;
-	u32 at;				/* the tick it is filed under */
-	u32 kind;
+	u16 at;				/* the low half of the tick it is filed under */
+	u8 kind;			/* the owner may use the padding behind it */
 };
 
 struct lvs_wheel_list {

@@ -28,6 +28,9 @@ bool lvs_fullnat_is_here(const struct lvs_conn *cp)
 /* Checks hop limit and size while an ICMP error can still quote the packet as it came.  False: drop it. */
 static bool lvs_fullnat_may_leave(struct lvs_ctx *x, const struct dst_entry *dst)
 {
+	/* The fast path has already checked the size. */
+	if (x->fast)
+		return lvs_decrement_ttl_inline(x);
 	if (lvs_dst_is_local(dst, x->pkt.af))
 		return true;
 	/* A datagram of this host has the size that the loopback device takes.  It leaves in fragments. */
@@ -40,6 +43,8 @@ static unsigned int lvs_fullnat_send(struct lvs_ctx *x, struct lvs_conn *cp, enu
 {
 	struct sk_buff *skb = x->skb;
 
+	if (x->fast)
+		return lvs_fast_output(skb, dst, x->pkt.af, cp, dir == LVS_DIR_OUT);
 	/* Without an entry, tracking takes half of the handshake for invalid. */
 	if (!(READ_ONCE(cp->flags) & IP_VS_CONN_F_NFCT)) {
 		nf_reset_ct(skb);
@@ -255,7 +260,7 @@ static noinline bool lvs_fullnat_allow_fragments(const struct lvs_ctx *x)
 	return true;
 }
 
-static unsigned int lvs_fullnat_reply_by(struct lvs_ctx *x, struct lvs_conn *cp, struct dst_entry *dst)
+unsigned int lvs_fullnat_reply_by(struct lvs_ctx *x, struct lvs_conn *cp, struct dst_entry *dst)
 {
 	u32 flags = READ_ONCE(cp->flags);
 

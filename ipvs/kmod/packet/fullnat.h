@@ -10,9 +10,11 @@
  * server, its packets must go through the master. */
 bool lvs_fullnat_is_here(const struct lvs_conn *cp);
 
-/* These three return a verdict.  The first two also update the state of @cp. */
+/* These return a verdict.  The first three also update the state of @cp. */
 unsigned int lvs_fullnat_request(struct lvs_ctx *x, struct lvs_conn *cp);
 unsigned int lvs_fullnat_reply(struct lvs_ctx *x, struct lvs_conn *cp);
+/* For a published connection whose source address is here.  @dst leads to the client. */
+unsigned int lvs_fullnat_reply_by(struct lvs_ctx *x, struct lvs_conn *cp, struct dst_entry *dst);
 /* Sends an ICMP error that is translated already. */
 unsigned int lvs_fullnat_error(struct lvs_ctx *x, struct lvs_conn *cp);
 

@@ -244,6 +244,7 @@ static unsigned int lvs_icmp_on(struct lvs_ctx *x, const struct lvs_quote *q,
 	if (!lvs_icmp_sum_ok(x))
 		return NF_DROP;
 	lvs_count_in(cp->dest, x->skb->len);
+	WRITE_ONCE(cp->way[true], 0);	/* the route to the client may learn from the error */
 	if (READ_ONCE(cp->flags) & LVS_CONN_FULLNAT && lvs_is_too_big_error(x, q) && lvs_fullnat_hides_mtu(lvs_quoted_mtu(x, q))) {
 		WRITE_ONCE(cp->is_narrow, true);
 		lvs_update_pmtu(x, q->pkt.l3, lvs_quoted_mtu(x, q));

@@ -491,10 +491,9 @@ static noinline unsigned int lvs_not_begun(struct lvs_ctx *x, long err)
 	return NF_DROP;
 }
 
-struct lvs_conn *lvs_schedule(struct lvs_ctx *x, unsigned int *verdict)
+struct lvs_service *lvs_service_to_begin(const struct lvs_ctx *x, unsigned int *verdict)
 {
 	struct lvs_service *svc;
-	struct lvs_conn *cp;
 	int may = lvs_may_begin(x);
 
 	*verdict = may < 0 ? NF_DROP : NF_ACCEPT;
@@ -502,8 +501,13 @@ struct lvs_conn *lvs_schedule(struct lvs_ctx *x, unsigned int *verdict)
 		return NULL;
 	svc = lvs_service_for(x->ns, x->pkt.af, x->skb->mark, x->pkt.proto, x->pkt.daddr.ip6,
 			      x->pkt.dport);
-	if (!svc || unlikely(READ_ONCE(svc->flags) & LVSD_IPVS_SVC_F_LATE))
-		return NULL;
+	return svc && likely(!(READ_ONCE(svc->flags) & LVSD_IPVS_SVC_F_LATE)) ? svc : NULL;
+}
+
+noinline struct lvs_conn *lvs_schedule_in(struct lvs_ctx *x, struct lvs_service *svc, unsigned int *verdict)
+{
+	struct lvs_conn *cp;
+
 	if (unlikely(lvs_drop_new(x->ns)) ||
 	    (x->pkt.proto != IPPROTO_UDP && !x->quoted && lvs_syn_filter_drops(x->ns, x->hash))) {
 		*verdict = NF_DROP;

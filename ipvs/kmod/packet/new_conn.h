@@ -7,8 +7,18 @@
 #include "conn/context.h"
 #include "table/objects.h"
 
+/* The two halves of lvs_schedule().  The first changes nothing. */
+struct lvs_service *lvs_service_to_begin(const struct lvs_ctx *x, unsigned int *verdict);
+struct lvs_conn *lvs_schedule_in(struct lvs_ctx *x, struct lvs_service *svc, unsigned int *verdict);
+
 /* Returns the new connection.  NULL: there is none, and *@verdict is the packet's verdict. */
-struct lvs_conn *lvs_schedule(struct lvs_ctx *x, unsigned int *verdict);
+static inline struct lvs_conn *lvs_schedule(struct lvs_ctx *x, unsigned int *verdict)
+{
+	struct lvs_service *svc = lvs_service_to_begin(x, verdict);
+
+	return svc ? lvs_schedule_in(x, svc, verdict) : NULL;
+}
+
 /* The IP_VS_CONN_F_* and LVS_CONN_* flags of a new connection to @dest. */
 u32 lvs_conn_flags(const struct lvs_service *svc, const struct lvs_dest *dest, u8 proto);
 /* Applies the persistence netmask of a service to a client address. */

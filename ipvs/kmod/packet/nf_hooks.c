@@ -133,6 +133,10 @@ static noinline enum lvs_keep lvs_conn_reconsider(struct lvs_ctx *x, struct lvs_
 {
 	enum lvs_keep keep;
 
+	/* The first packet is no repetition of itself. */
+	if (cmpxchg(&cp->way[false], LVS_CONN_JUST_BEGUN, 0) == LVS_CONN_JUST_BEGUN &&
+	    (u32)jiffies - READ_ONCE(cp->lastuse) < LVS_LASTUSE_STEP && lvs_is_opening(x))
+		return LVS_KEEP;
 	switch (lvs_confirms(x, cp) ? lvs_retry(x, cp) : LVS_RETRY_YES) {
 	case LVS_RETRY_LATER:
 		return LVS_TAKEN;

@@ -28,8 +28,14 @@ static void lvs_icmp6(struct lvs_ctx *x, u8 type, u8 code, u32 info)
 }
 #endif
 
-void lvs_icmp_unreach(struct lvs_ctx *x)
+noinline void lvs_icmp_unreach(struct lvs_ctx *x)
 {
+	/* The kernel needs what the IP layer would have left.  Without a route it sends nothing. */
+	if (x->fast) {
+		memset(x->skb->cb, 0, sizeof(x->skb->cb));
+		if (x->pkt.af == AF_INET)
+			ip_route_input_noref(x->skb, x->pkt.daddr.ip, x->pkt.saddr.ip, 0, x->skb->dev);
+	}
 	if (x->pkt.af == AF_INET)
 		icmp_send(x->skb, ICMP_DEST_UNREACH, ICMP_PORT_UNREACH, 0);
 #if IS_ENABLED(CONFIG_IPV6)

@@ -204,7 +204,7 @@ static unsigned int lvs_push_ip4(struct lvs_ctx *x, const struct lvs_outer *o, u
 		ip->tot_len = htons((u16)skb->len);
 		ip_send_check(ip);
 		if (x->fast)
-			return lvs_fast_output(skb, skb_dst(skb), AF_INET);
+			return lvs_fast_output(skb, skb_dst(skb), AF_INET, NULL, false);
 		lvs_fast_wrapped(skb, sizeof(*ip));
 	}
 	ip_local_out(net, NULL, skb);
@@ -233,7 +233,7 @@ static unsigned int lvs_push_ip6(struct lvs_ctx *x, const struct lvs_outer *o, u
 	ip->daddr = o->daddr.in6;
 	ip->payload_len = htons((u16)(skb->len - sizeof(*ip)));
 	if (x->fast)
-		return lvs_fast_output(skb, skb_dst(skb), AF_INET6);
+		return lvs_fast_output(skb, skb_dst(skb), AF_INET6, NULL, false);
 	if (x->candidate)
 		lvs_fast_wrapped(skb, sizeof(*ip));
 	ip6_local_out(x->ns->net, NULL, skb);
@@ -305,8 +305,6 @@ static noinline unsigned int lvs_tunnel_segments(const struct lvs_ctx *merged, s
 	struct sk_buff *skb = merged->skb, *segments, *next;
 	struct lvs_ctx x = *merged;
 
-	if (x.fast)
-		memset(skb->cb, 0, sizeof(skb->cb));
 	/* A packet of this host has no device yet. */
 	if (!skb->dev)
 		skb->dev = dst->dev;

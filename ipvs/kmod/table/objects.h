@@ -15,6 +15,9 @@ struct lvs_service {
 	struct lvs_pool pool;
 	const struct lvs_pe __rcu *pe;	/* NULL: persistence is by address */
 	struct lvs_netns *ns;
+	u64 was_local;			/* lvs_fast_version() when this host last had key.addr */
+	unsigned long caused;		/* these two: lvs_fast_note() */
+	u32 cause;
 	u32 id;
 	u32 next_dest_id;
 	struct lvs_counts retained;	/* counters of removed dests; modular arithmetic */
@@ -30,6 +33,7 @@ struct lvs_route {
 	struct dst_entry *dst;
 	u32 cookie;
 	u32 mtu;			/* IPv4: dst_mtu(), as long as dst_check() agrees */
+	bool is_direct;			/* lvs_dst_is_direct() */
 	union nf_inet_addr saddr;	/* our source address, for tunnels */
 	struct rcu_head rcu;
 };

@@ -124,7 +124,7 @@ struct dst_entry *lvs_route_from(struct net *net, u8 af, u8 proto, const __be32 
 }
 
 /* A route of the type "local" counts, too. */
-bool lvs_addr_is_local(struct net *net, u8 af, const __be32 *addr)
+noinline bool lvs_addr_is_local(struct net *net, u8 af, const __be32 *addr)
 {
 	const struct in6_addr *addr6 = (const struct in6_addr *)addr;
 	struct dst_entry *dst;
@@ -140,12 +140,16 @@ bool lvs_addr_is_local(struct net *net, u8 af, const __be32 *addr)
 	return is_local;
 }
 
+bool lvs_dst6_has_one_path(const struct dst_entry *dst)
+{
+	const struct fib6_info *from = rcu_dereference(container_of(dst, struct rt6_info, dst)->from);
+
+	return from && !READ_ONCE(from->fib6_nsiblings) && !(from->nh && nexthop_is_multipath(from->nh));
+}
+
 /* If there are several paths, the choice depends on both addresses and perhaps the ports. */
 bool lvs_has_one_path(struct net *net, struct sk_buff *skb, const struct lvs_pkt *pkt)
 {
-#if IS_ENABLED(CONFIG_IPV6)
-	const struct fib6_info *from;
-#endif
 #ifdef CONFIG_IP_ROUTE_MULTIPATH
 	struct flowi4 fl4 = {};
 	struct fib_result res;
@@ -155,14 +159,7 @@ bool lvs_has_one_path(struct net *net, struct sk_buff *skb, const struct lvs_pkt
 		return !fib_lookup(net, &fl4, &res, 0) && fib_info_num_path(res.fi) == 1;
 	}
 #endif
-#if IS_ENABLED(CONFIG_IPV6)
-	if (pkt->af == AF_INET6) {
-		from = rcu_dereference(container_of(skb_dst(skb), struct rt6_info, dst)->from);
-		return from && !READ_ONCE(from->fib6_nsiblings) &&
-		       !(from->nh && nexthop_is_multipath(from->nh));
-	}
-#endif
-	return true;
+	return pkt->af == AF_INET || lvs_dst6_has_one_path(skb_dst(skb));
 }
 
 /* ------------------------------------------------------------ cached routes -- */
@@ -199,6 +196,7 @@ struct dst_entry *lvs_route_refresh(struct lvs_dest *dest, union nf_inet_addr *s
 	rt->dst = dst;
 	rt->cookie = lvs_dst_cookie(dst, dest->server.af);
 	rt->mtu = dst_mtu(dst);
+	rt->is_direct = lvs_dst_is_direct(dst, (u8)dest->server.af);
 	rt->saddr = own;
 	lvs_route_swap(dest, rt);
 	/* The device may have gone down, or the dest may have been removed, before the route was

@@ -32,6 +32,7 @@ struct dst_entry *lvs_route_from(struct net *net, u8 af, u8 proto, const __be32 
 bool lvs_addr_is_local(struct net *net, u8 af, const __be32 *addr);
 /* Does the route of @skb depend only on its destination (no multipath)?  Ignores policy rules. */
 bool lvs_has_one_path(struct net *net, struct sk_buff *skb, const struct lvs_pkt *pkt);
+bool lvs_dst6_has_one_path(const struct dst_entry *dst);
 static __always_inline bool lvs_dst_is_local(const struct dst_entry *dst, u16 af)
 {
 	if (af == AF_INET)
@@ -41,6 +42,33 @@ static __always_inline bool lvs_dst_is_local(const struct dst_entry *dst, u16 af
 #else
 	return false;
 #endif
+}
+
+/* Does @dst only hand a packet to one neighbour? */
+static __always_inline bool lvs_dst_is_direct(const struct dst_entry *dst, u8 af)
+{
+	if (dst->error || dst_xfrm(dst) || dst->lwtstate || dst->dev->flags & IFF_LOOPBACK || netif_is_l3_master(dst->dev))
+		return false;
+	if (af == AF_INET)
+		return container_of(dst, struct rtable, dst)->rt_type == RTN_UNICAST;
+	return !(container_of(dst, struct rt6_info, dst)->rt6i_flags & (RTF_LOCAL | RTF_ANYCAST));
+}
+
+/* dst_check(), inline for IPv4. */
+static __always_inline bool lvs_dst_holds(const struct net *net, struct dst_entry *dst, u32 cookie, u8 af)
+{
+	if (af == AF_INET)
+		return READ_ONCE(dst->obsolete) == DST_OBSOLETE_FORCE_CHK &&
+		       container_of(dst, struct rtable, dst)->rt_genid == rt_genid_ipv4(net);
+	return dst_check(dst, cookie);
+}
+
+/* The route to @dest, whose family is @af, if it is cached, valid and direct; else NULL. */
+static __always_inline const struct lvs_route *lvs_route_direct(const struct net *net, const struct lvs_dest *dest, u8 af)
+{
+	const struct lvs_route *rt = rcu_dereference(dest->route);
+
+	return likely(rt && rt->is_direct && lvs_dst_holds(net, rt->dst, rt->cookie, af)) ? rt : NULL;
 }
 
 /* The cookie that dst_check() needs for a route. */

@@ -2,6 +2,7 @@
 /* Services: the lookup for packets, and the functions that add, edit and remove services. */
 #include <linux/module.h>
 
+#include "fastpath/hooks.h"
 #include "packet/hooks.h"
 #include "sched/registry.h"
 #include "table/dest.h"
@@ -194,6 +195,9 @@ static void lvs_svc_fill(struct lvs_service *svc, const struct lvs_svc_cfg *cfg)
 	WRITE_ONCE(svc->pool.flags, svc->flags);
 	WRITE_ONCE(svc->timeout, lvs_seconds(cfg->timeout));
 	WRITE_ONCE(svc->netmask, cfg->netmask);
+	/* Its mode may be NEVER now. */
+	if (svc->ns->fast && (flags & LVSD_IPVS_SVC_F_FAST_NEVER || !READ_ONCE(svc->ns->sysctl.fast_path)))
+		lvs_fast_changed(svc->ns->fast);
 }
 
 static struct lvs_service *lvs_svc_alloc(struct lvs_netns *ns, const struct lvs_svc_key *key,

@@ -73,12 +73,13 @@
  * GET_HEALTH is a dump: one HEALTH message, without REASON, for each server that has ever
  * failed.
  *
- * Fast path.  Packets of established connections can skip the IP layer; net.ipv4.vs.fast_path
+ * Fast path.  Packets can skip the IP layer; net.ipv4.vs.fast_path
  * and the flags FAST_* of a service say when.  GET_FAST answers with one message for each
  * service: SERVICE with its key, FAST_MODE and FAST_PACKETS (packets of both directions that
  * took the fast path, modulo 2^32).  If a foreign netfilter hook blocks the fast path in mode
  * AUTO, FAST_BLOCKER names the first such hook, for example "nft_do_chain_ipv4 in FORWARD:
- * NAME".  Only an nftables chain has the colon and a name.
+ * NAME".  Only an nftables chain has the colon and a name.  FAST_CAUSE says why other packets of
+ * the last ten seconds took the whole stack.
  * A service with the scheduler mh also has CHECKSUM, which is equal for equal tables.
  *
  * Permits.  In mode AUTO, the flows of a server with a permit also skip nftables, conntrack and NAT.
@@ -260,6 +261,7 @@ enum lvsd_ipvs_attr {
 	LVSD_IPVS_ATTR_FIREWALL_SERIAL,	/* u32 */
 	LVSD_IPVS_ATTR_FIREWALL_FLAGS,	/* u32, enum lvsd_ipvs_firewall */
 	LVSD_IPVS_ATTR_PERMIT,		/* struct lvsd_ipvs_permit */
+	LVSD_IPVS_ATTR_FAST_CAUSE,	/* u32, enum lvsd_ipvs_cause; of GET_FAST */
 	LVSD_IPVS_ATTR_END,
 };
 
@@ -272,16 +274,38 @@ enum lvsd_ipvs_fast {			/* values of net.ipv4.vs.fast_path */
 	LVSD_IPVS_FAST_ALWAYS,
 };
 
+enum lvsd_ipvs_cause {
+	LVSD_IPVS_CAUSE_NONE,
+	/* These concern the first packet of a direction. */
+	LVSD_IPVS_CAUSE_FIREWALL,
+	LVSD_IPVS_CAUSE_RULES,		/* policy routing */
+	LVSD_IPVS_CAUSE_IPSEC,		/* and all packets that IPsec protects */
+	LVSD_IPVS_CAUSE_RP_FILTER,
+	LVSD_IPVS_CAUSE_CLIENT_ROUTE,	/* there are several, or none */
+	/* These concern all packets. */
+	LVSD_IPVS_CAUSE_CHANGED,	/* marked, or translated by the firewall */
+	LVSD_IPVS_CAUSE_INDIRECT,	/* a VRF, or a route that encapsulates */
+	LVSD_IPVS_CAUSE_SERVICE,	/* one-packet scheduling, or a helper */
+	LVSD_IPVS_CAUSE_RESTING,	/* the hook of the device costs more than it saves */
+	LVSD_IPVS_CAUSE_NO_ROOM,
+};
+
 enum lvsd_ipvs_firewall {
 	LVSD_IPVS_FIREWALL_HOOKS = 1,	/* there are hooks that need a permit */
 	LVSD_IPVS_FIREWALL_TRACKED = 2,	/* net.ipv4.vs.conntrack */
 	LVSD_IPVS_FIREWALL_LOOSE = 4,	/* net.netfilter.nf_conntrack_tcp_loose */
+	LVSD_IPVS_FIREWALL_KNOWS_WHOLE = 8,	/* an older module must not get LVSD_IPVS_PERMIT_WHOLE */
+};
+
+enum lvsd_ipvs_permit_flags {
+	LVSD_IPVS_PERMIT_FULLNAT = 1,	/* connections with full NAT, and no others */
+	LVSD_IPVS_PERMIT_WHOLE = 2,	/* also the handshake and the end of TCP: the rules treat all segments alike */
 };
 
 struct lvsd_ipvs_permit {		/* the connections that it covers */
 	__u16 least_port;		/* the client's, in host order; 0 withdraws the permit */
 	__u8 method;			/* IP_VS_CONN_F_MASQ, _DROUTE or _TUNNEL */
-	__u8 fullnat;			/* 1: with full NAT; 0: without */
+	__u8 flags;			/* enum lvsd_ipvs_permit_flags */
 };
 
 /* Flags of a service, in struct ip_vs_flags; the kernel's own module stores and ignores them.  The

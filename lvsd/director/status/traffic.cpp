@@ -23,6 +23,35 @@ std::string fast_path_blocker(const ipvs::FastPath& path, const firewall::Judgem
     return blocker.empty() ? "" : fmt::format("netfilter has the hook {}", blocker);
 }
 
+const char* fast_path_cause(ipvs::FastPath::Cause cause) {
+    using Cause = ipvs::FastPath::Cause;
+    switch (cause) {
+        case Cause::none:
+            break;
+        case Cause::firewall:
+            return "the firewall sees the first packets of a connection, and one a second";
+        case Cause::rules:
+            return "first packets take the whole stack, because the host has used policy routing";
+        case Cause::ipsec:
+            return "first replies and protected packets take the whole stack, because of IPsec";
+        case Cause::rp_filter:
+            return "first packets take the whole stack, because rp_filter must check their interface";
+        case Cause::client_route:
+            return "first packets take the whole stack, because clients have several routes or none";
+        case Cause::changed:
+            return "packets that are marked or translated take the whole stack";
+        case Cause::indirect:
+            return "packets of a VRF or of a route with `encap` take the whole stack";
+        case Cause::service:
+            return "one-packet scheduling and the helpers for FTP and SIP need the whole stack";
+        case Cause::resting:
+            return "it pauses on an interface where few packets can take it";
+        case Cause::no_room:
+            return "the module has no room for more next hops";
+    }
+    return "";
+}
+
 }  // namespace
 
 void RecentRates::fill(state::WallTime counted, std::vector<state::Service>& services) {
@@ -82,6 +111,7 @@ std::optional<state::FastPath> FastShares::of(const std::vector<ipvs::ServiceKey
         const auto judgement = judged == judgements_.end() ? firewall::Judgement() : judged->second;
         if (!out) out.emplace();
         if (out->blocker.empty()) out->blocker = fast_path_blocker(found->second.path, judgement);
+        if (out->cause.empty()) out->cause = fast_path_cause(found->second.path.cause);
         out->skips_counters = out->blocker.empty() && (out->skips_counters || judgement.skips_counters);
         all += found->second.latest;
         fast += found->second.latest_fast;

@@ -109,11 +109,15 @@ private:
         return out;
     }
 
-    static void put_permit(codec::Writer& out, const Path& path, const Judgement& judgement) {
+    void put_permit(codec::Writer& out, const Path& path, const Judgement& judgement) const {
+        std::uint8_t flags = 0;
+        if (path.forward == model::Forward::fullnat) flags |= LVSD_IPVS_PERMIT_FULLNAT;
+        if (!judgement.is_steady_only && (state_.flags & LVSD_IPVS_FIREWALL_KNOWS_WHOLE) != 0)
+            flags |= LVSD_IPVS_PERMIT_WHOLE;
         const auto method = model::is_nat(path.forward) ? model::Forward::nat : path.forward;
         const lvsd_ipvs_permit permit{.least_port = judgement.blocker.empty() ? judgement.least_port : std::uint16_t{0},
                                       .method = static_cast<std::uint8_t>(method),
-                                      .fullnat = path.forward == model::Forward::fullnat};
+                                      .flags = flags};
         const auto service = out.begin(LVSD_IPVS_ATTR_SERVICE);
         codec::put_key(out, path.service);
         out.end(service);

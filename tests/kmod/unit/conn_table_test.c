@@ -316,7 +316,7 @@ static void test_due(void)
 			if (n) {
 				for (k = 0; k < NODES; k++)
 					CHECK(ends[k] == NEVER || nodes[k].kind != n->kind ||
-					      (s32)(n->at - nodes[k].at) <= 0);
+					      (int16_t)(n->at - nodes[k].at) <= 0);
 				ends[n - nodes] = NEVER;
 			}
 			break;

@@ -40,6 +40,15 @@ TEST(FastShares, CountBetweenTwoReadings) {
               (state::FastPath{0, "nftables has a chain in FORWARD: filter_forward"}));
 }
 
+TEST(FastShares, NameTheCauseOfSlowPackets) {
+    const ipvs::ServiceKey key = ipvs::FwmarkKey{Family::ipv4, 7};
+    FastShares shares;
+    shares.on_read({{key, {.blocker = "", .cause = ipvs::FastPath::Cause::rp_filter}}}, {{key, {}}});
+    EXPECT_TRUE(shares.of({key}).value().cause.contains("rp_filter"));
+    shares.on_read({{key, {.blocker = "", .cause = ipvs::FastPath::Cause{999}}}}, {{key, {}}});
+    EXPECT_EQ(shares.of({key}), state::FastPath{}) << "a newer module";
+}
+
 TEST(FastShares, NameTheRuleWhileTheModuleIsBlocked) {
     const ipvs::ServiceKey key = ipvs::FwmarkKey{Family::ipv4, 7};
     const ipvs::FastPaths blocked{{key, {false, 0, "nft_do_chain_inet in FORWARD: c"}}},

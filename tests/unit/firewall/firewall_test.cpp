@@ -125,6 +125,21 @@ TEST_F(Firewall, IgnoresEffectsThatThePacketsCannotReach) {
     EXPECT_THAT(blocker(kNat6), HasSubstr("table ip6 t"));
 }
 
+TEST_F(Firewall, SeesHandshakeAndEndIfItCanTellThemApart) {
+    for (const auto* rule :
+         {"ct state invalid drop", "ct state invalid counter", "tcp flags fin counter", "tcp flags rst drop",
+          "tcp flags syn accept; ip saddr 203.0.113.1 drop", "ct state new accept; drop"}) {
+        chain("input", rule);
+        EXPECT_EQ(judge(ruleset, {}, kNat), (Judgement{.is_steady_only = true})) << rule;
+    }
+    chain("input",
+          "ip saddr 203.0.113.1 drop; ct state established accept; tcp dport 80 accept; ct state invalid drop");
+    EXPECT_EQ(judge(ruleset, {}, kNat), Judgement{});
+    EXPECT_TRUE(judge(ruleset, kTracked, kNat).is_steady_only);
+    chain("nat hook prerouting priority -100", "ip daddr 203.0.113.1 dnat ip to 10.0.0.9");
+    EXPECT_EQ(judge(ruleset, {}, kNat), (Judgement{.is_steady_only = true}));
+}
+
 TEST_F(Firewall, FollowsJumpsAndReturns) {
     const auto* chains = "chain back { tcp dport 80 return; counter; }; chain counts { counter; }; chain empty { }";
     chain("input", "jump back; goto empty; counter", chains);
@@ -238,7 +253,10 @@ TEST_F(Firewall, ReadsTheMatchesOfIptables) {
           "-m conntrack --ctstate INVALID,ESTABLISHED,DNAT -j LOG", "-m state ! --state NEW -j LOG", "-p udp",
           "-m addrtype --src-type LOCAL -j REJECT"}) {
         iptables(rule);
-        EXPECT_EQ(judge(ruleset, {}, kNat), (Judgement{.skips_counters = true})) << rule;
+        const std::string_view text = rule;
+        const Judgement permit{.skips_counters = true,
+                               .is_steady_only = text.contains("--syn") || text.contains("state ")};
+        EXPECT_EQ(judge(ruleset, {}, kNat), permit) << rule;
     }
     for (const auto& [rule, words] : std::vector<std::pair<const char*, const char*>>{
              {"-p tcp --dport 80", "can count"},
@@ -269,7 +287,7 @@ TEST_F(Firewall, PermitsFirewalldAndUfw) {
                                                      "ip6tables-nft-restore " LVSD_FIREWALLS "/ufw.ipv6"}) {
         nft("");
         load(program);
-        const Judgement permit{.skips_counters = program.contains("ufw")};
+        const Judgement permit{.skips_counters = program.contains("ufw"), .is_steady_only = true};
         for (const auto& path : {kNat, kNat6, path_of(Forward::dr), path_of(Forward::tun)})
             EXPECT_EQ(judge(ruleset, {}, path), permit) << program;
         EXPECT_EQ(blocker(kNat, kTracked), "") << program;

@@ -28,7 +28,7 @@ from case import VIP, VIP6  # noqa: E402
 
 LAB = {"ipvs": "bundled", "memory": 2048}
 GET_FAST, MODE, PACKETS, BLOCKER = 8, 26, 27, 28
-LEASE = 1.0  # seconds at most
+UNSEEN = 1.0  # seconds at most, for which a flow skips a firewall
 OPTION = {"nat": "-m", "dr": "-g", "tun": "-i"}
 
 
@@ -75,7 +75,6 @@ class Flow:
         return self.report().get(BLOCKER, b"").rstrip(b"\0").decode()
 
     def is_fast(self) -> bool:
-        """On a busy machine the first of them may come too late for the last lease."""
         before = self.fast()
         assert self.requests(5) == 5
         return self.fast() > before
@@ -84,9 +83,9 @@ class Flow:
         wait_for(self.is_fast, 10, "the flow takes the fast path", interval=0.02)
 
 
-def for_a_lease(send: Callable[[], int]) -> None:
-    lease_ends = time.monotonic() + LEASE
-    while time.monotonic() < lease_ends:
+def for_a_second(send: Callable[[], int]) -> None:
+    second_ends = time.monotonic() + UNSEEN
+    while time.monotonic() < second_ends:
         send()
 
 
@@ -105,7 +104,7 @@ def test_a_flow_takes_it_after_a_few_packets(director, six, method):
     flow.until_fast()
     before = flow.fast()
     assert flow.requests(50) == 50
-    assert flow.fast() - before > 25  # some of them renew the lease
+    assert flow.fast() - before >= 49  # a late notification about a link may end a way
     if method == "nat":
         before = flow.fast()
         wait_for(lambda: flow.answers(10) == 10 and flow.fast() > before, 10, "the answers take it, too")
@@ -236,7 +235,7 @@ def test_always_works_beside_rules_that_change_nothing(director, six, method):
     flow.run(ALWAYS, "nft 'table inet t { chain c { type filter hook postrouting priority 0; }; }'")
     flow.until_fast()
     flow.run(f"nft add rule inet t c {'ip6' if six else 'ip'} dscp set 5")
-    for_a_lease(flow.requests)
+    for_a_second(flow.requests)
     before = flow.fast()
     assert flow.requests(30) == 30 and flow.fast() == before
 
@@ -249,7 +248,7 @@ def test_a_ban_ends_a_flow_that_is_always_fast(director, hook):
                      f"chain c {{ type filter hook {hook} priority 0; meta l4proto udp ip saddr @banned drop; }}; }}'")
     flow.until_fast()
     flow.run(f"nft add element inet t banned '{{ {flow.client} }}'")
-    for_a_lease(flow.requests)
+    for_a_second(flow.requests)
     assert flow.requests(20) == 0
 
 
@@ -297,7 +296,6 @@ def test_answers_stop_when_the_stack_would_stop_them(director, change):
     fast = flow.fast()
     wait_for(lambda: answers(5) == 5 and flow.fast() > fast, 10, "the answers take it, too")
     flow.run(change)
-    for_a_lease(lambda: answers(1))
     assert answers(20) == 0
 
 
@@ -351,7 +349,7 @@ def test_a_path_that_gets_narrow_is_noticed(director):
 @pytest.mark.parametrize("link", ["cl", "sa"])
 @pytest.mark.parametrize("how", ["ip link del {}", "ip netns add away; ip link set {} netns away; ip netns del away"], ids=["gone", "moved"])
 def test_a_device_goes_under_traffic(director, link, how):
-    """It would not go if a lease held it."""
+    """It would not go if a way held it."""
     flow = Flow(director)
     flow.until_fast()
     assert flow.answers(10) == 10
@@ -394,9 +392,6 @@ def test_a_device_that_joins_a_bridge(director):
     before = flow.fast()
     wait_for(lambda: flow.answers(10) == 10 and flow.fast() > before, 10, "the answers take it, too")
     flow.run("ip link add br0 type bridge", "ip link set sa master br0")
-    begun = time.monotonic()
-    wait_for(lambda: flow.answers() == 0, 10, "the bridge gets the answers", interval=0.01)
-    assert time.monotonic() - begun < LEASE + 0.5
     assert flow.answers(20) == 0
     flow.run("ip link set sa nomaster")
     assert flow.answers(20) == 20

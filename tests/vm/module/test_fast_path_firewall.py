@@ -15,6 +15,7 @@ import firewalls
 import nl
 import pytest
 import stage
+import wire
 
 from labkit import fullnat, topology
 from labkit.director import Director
@@ -139,6 +140,48 @@ def test_what_ends_a_permit(director, tmp_path):
         wait_for(lambda: "not used, iptables-legacy has the table nat" in lvsd.status(), 60, "the table is named")
 
 
+def segments(flow, port: int, *steps: tuple[bool, int]) -> list[str]:
+    """Each step is a TCP segment: whether the server sends it, and its flags. Returns their fates."""
+    def fast() -> int:
+        return sum(struct.unpack("=I", dict(nl.parse(body[4:]))[plain.PACKETS])[0] for _, body in flow.family.ask(plain.GET_FAST, flags=nl.DUMP)[1])
+
+    def fate(back: bool, flags: int) -> str:
+        before = fast()
+        ends, ports = ((flow.server, flow.client), (80, port)) if back else ((flow.client, flow.vip), (port, 80))
+        flow.director.inject("sa" if back else "cl", wire.ip(*ends, wire.tcp(*ports, flags)))
+        return "dropped" if not flow.director.harvest() else "fast" if fast() > before else "seen"
+
+    return [fate(*step) for step in steps]
+
+
+def test_the_firewall_sees_first_packets_and_what_it_can_tell_apart(director, tmp_path):
+    def connection() -> list[str]:
+        return segments(flow, next(ports), (False, wire.SYN), (True, wire.SYN | wire.ACK), *[(False, wire.ACK), (True, wire.ACK)] * 2,
+                        (False, wire.FIN | wire.ACK))
+
+    flow, ports = behind(director, "guide"), iter(range(40_000, 60_000))
+    with firewalls.Lvsd(tmp_path, flow.vip, flow.server).running(director.inside) as lvsd:
+        wait_for(lambda: connection() == ["seen"] * 2 + ["fast"] * 5, 30, "only the first of each direction is seen")
+        flow.run("nft insert rule inet lvsd input tcp flags fin drop")
+        assert connection()[-1] == "dropped"
+        wait_for(lambda: connection() == ["seen"] * 4 + ["fast"] * 2 + ["dropped"], 30, "only the middle skips the rules")
+        wait_for(lambda: flow.is_fast() and "the firewall sees the first packets" in lvsd.status(), 30, "the status has the cause")
+
+
+def test_a_ban_without_a_transaction_and_a_packet_by_another_interface(director, tmp_path):
+    flow = behind(director, "guide")
+    flow.run("nft 'table inet t { set banned { type ipv4_addr; flags dynamic; }; chain c { type filter hook input priority -1; "
+             "udp dport 23 add @banned { ip saddr } drop; ip saddr @banned drop; iifname sa drop; }; }'")
+    with firewalls.Lvsd(tmp_path, flow.vip, flow.server).running(director.inside):
+        both_ways_fast(flow)
+        director.inject("sa", wire.ip(flow.client, flow.vip, wire.udp(4000, 80)))
+        assert not director.harvest()
+        flow.until_fast()
+        director.inject("cl", wire.ip(flow.client, flow.vip, wire.udp(4000, 23)))
+        plain.for_a_second(flow.requests)
+        assert flow.requests(20) == 0
+
+
 @pytest.mark.long
 def test_a_tracked_flow_of_datagrams(director, tmp_path):
     flow = behind(director, "firewalld")
@@ -180,8 +223,8 @@ def stream(cluster, conntrack: int) -> None:
         server.settimeout(30)
         wait_for(exchange, 60, "the stream takes the fast path", interval=0.01)
         for _ in range(2):
-            before, lease_ends = exchange(), time.monotonic() + plain.LEASE
-            wait_for(lambda count=before, end=lease_ends: exchange() > count + 100 and time.monotonic() > end, 60, "it stays there",
+            before, second_ends = exchange(), time.monotonic() + plain.UNSEEN
+            wait_for(lambda count=before, end=second_ends: exchange() > count + 100 and time.monotonic() > end, 60, "it stays there",
                      interval=0.001)
         entries = node.run(["conntrack", "-L", "-p", "tcp"]).stdout.splitlines()
         assert [int(entry.split()[2]) > 400_000 for entry in entries] == [True] * conntrack, entries

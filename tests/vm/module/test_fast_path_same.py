@@ -24,7 +24,7 @@ LAB = {"ipvs": "bundled", "memory": 2048, "icount": True, "timeout": 1200}
 METHODS = {"nat": MASQ, "dr": DROUTE, "tun": TUNNEL}
 PLAIN = bytes(stage.VNET_HEADER)
 IP = stage.VNET_HEADER + 14  # where it begins in a captured frame
-TCP_PORT, UDP_PORT, SCTP_PORT = 4000, 4001, 4002  # flows that differ only in their protocol share one lease
+TCP_PORT, UDP_PORT, SCTP_PORT = 4000, 4001, 4002
 KINDS = ("usual", "usual", "ttl", "options", "fragments", "padded", "cut", "damaged", "partial", "gso", "no sum", "vlan", "large")
 
 
@@ -69,7 +69,7 @@ class Traffic:
         return self.field.fast() - before == 2 * len(ways)
 
     def flags(self) -> None:
-        """Each combination meets a connection that has a lease."""
+        """Each combination meets a connection on the fast path."""
         for flags in range(64):
             port, back = 5000 + flags, self.method == MASQ and self.random.random() < 0.5
             self.connect(port)
@@ -137,7 +137,7 @@ def transcript(world: stage.World, six: bool, method: int, fast_path: int, prepa
     traffic.connect(TCP_PORT)
     for kind in KINDS * 8:
         if not traffic.is_fast() and fast_path:
-            wait_for(traffic.is_fast, 10, "each flow has a lease", interval=0.05)
+            wait_for(traffic.is_fast, 10, "each flow takes the fast path", interval=0.05)
         traffic.step(kind)
     fast = [field.fast()]
     for part in (traffic.association, traffic.flags):

@@ -7,6 +7,7 @@ tests/kmod/vm/churn.py, in `tests/lab run --kernel debug --ipvs bundled --memory
 """
 
 import json
+import os
 import subprocess
 import sys
 import time
@@ -21,7 +22,7 @@ from churn import kernel_complaints, take_down  # noqa: E402  (the path comes fi
 
 from labkit.waiting import wait_for  # noqa: E402
 
-LAB = {"size": "long", "kernels": ["debug"], "ipvs": "bundled", "memory": 2048, "timeout": 13000}  # for all limits below
+LAB = {"size": "long", "kernels": ["debug"], "ipvs": "bundled", "memory": 2048, "timeout": 14200}  # for all limits below
 LEAKS = Path("/sys/kernel/debug/kmemleak")
 LEAST_AGE = 5.5  # seconds: kmemleak does not report what is younger
 
@@ -73,6 +74,14 @@ def test_the_fast_path_while_its_surroundings_change():
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_fast_path.py"), "-k",
         "test_a_device or test_a_route or test_a_neighbour or test_a_path or test_answers_stop or (test_a_rule and input) or "
         "test_always_works")
+    assert not kernel_complaints()
+
+
+@pytest.mark.timeout(1200)
+def test_the_fast_path_on_two_cpus_while_routes_neighbours_devices_and_rules_change():
+    assert os.cpu_count() >= 2
+    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_fast_path_ways.py"), "-k",
+        "everything_changes or every_packet")
     assert not kernel_complaints()
 
 
