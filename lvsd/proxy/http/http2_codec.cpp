@@ -17,6 +17,7 @@ namespace lvs::proxy::http {
 namespace {
 
 // All sizes are bytes.
+constexpr std::size_t kFrameHeader = 9, kFrameData = 16 * 1024;  // RFC 9113 4.1 and 4.2
 constexpr std::size_t kMaxOutput = 128 * 1024;
 constexpr std::size_t kMaxContent = 16 * 1024;  // for each stream; a full buffer takes one more read
 constexpr std::size_t kUploadWindow = 65535, kMaxUploadWindow = 4 << 20U, kUploadBudget = 6 << 20U;
@@ -178,25 +179,28 @@ struct Http2Codec::Callbacks {
     static ssize_t read_data(nghttp2_session* session, std::int32_t stream, std::uint8_t* /*to*/, std::size_t room,
                              std::uint32_t* flags, nghttp2_data_source* /*source*/, void* self) {
         const auto* state = of(self).find(stream);
-        if (state == nullptr || (state->content.is_empty() && !state->has_output_ended)) return NGHTTP2_ERR_DEFERRED;
+        if (state == nullptr || (state->unframed().empty() && !state->has_output_ended)) return NGHTTP2_ERR_DEFERRED;
         *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
-        if (state->content.size() > room || !state->has_output_ended)
-            return static_cast<ssize_t>(std::min(room, state->content.size()));
+        const auto size = state->unframed().size();
+        if (size > room || !state->has_output_ended) return static_cast<ssize_t>(std::min(room, size));
         *flags |= NGHTTP2_DATA_FLAG_EOF;
         if (state->trailers.size() != 0) {
             const auto fields = as_fields({}, state->trailers);
             if (nghttp2_submit_trailer(session, stream, fields.data(), fields.size()) == 0)
                 *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
         }
-        return static_cast<ssize_t>(state->content.size());
+        return static_cast<ssize_t>(size);
     }
 
     static int write_data(nghttp2_session* /*session*/, nghttp2_frame* frame, const std::uint8_t* header,
                           std::size_t size, nghttp2_data_source* /*source*/, void* self) {
         auto& codec = of(self);
-        auto& content = codec.streams_.at(frame->hd.stream_id).content;
-        append(codec.output.bytes, {as_text(header, 9), content.rest().substr(0, size)});
-        content.on_sent(size);
+        auto& state = codec.streams_.at(frame->hd.stream_id);
+        // A large body fills the output, which would be copied each time that it grows.
+        if (size == kFrameData && state.unframed().size() > 2 * kFrameData)
+            codec.output.bytes.reserve(kMaxOutput + kFrameHeader + kFrameData);
+        append(codec.output.bytes, {as_text(header, kFrameHeader), state.unframed().substr(0, size)});
+        state.borrowed.empty() ? state.content.on_sent(size) : state.borrowed.remove_prefix(size);
         codec.progress_ += size;
         return codec.output.size() < kMaxOutput ? 0 : NGHTTP2_ERR_PAUSE;
     }
@@ -434,8 +438,17 @@ void Http2Codec::send(StreamId stream, const Head& head) {
 void Http2Codec::send(StreamId stream, const Data& data) {
     auto* state = find(stream);
     if (state == nullptr) return;
-    state->content.bytes.append(data.bytes);
     nghttp2_session_resume_data(session_, wire_id(stream));
+    auto rest = data.bytes;
+    // Whole frames go straight to the output. A small body waits, because it may share its frame with the End.
+    if (state->content.is_empty() && rest.size() >= kFrameData) {
+        state->borrowed = rest;
+        flush();
+        state = find(stream);
+        if (state == nullptr) return;
+        rest = std::exchange(state->borrowed, {});
+    }
+    state->content.bytes.append(rest);
 }
 
 void Http2Codec::send(StreamId stream, const Trailers& trailers) {

@@ -53,7 +53,9 @@ public:
 
 private:
     struct StreamState {
-        Output content;  // waits for the peer's window
+        [[nodiscard]] std::string_view unframed() const { return borrowed.empty() ? content.rest() : borrowed; }
+        Output content;             // waits for the peer's window
+        std::string_view borrowed;  // only during send(), and in place of `content`: the caller's Data
         Fields trailers;
         std::size_t owed = 0;     // received Data that is not granted yet
         std::size_t granted = 0;  // since the window has grown

@@ -77,6 +77,20 @@ TEST_F(Http2Proxy, StreamsBecomeRequestsAndBack) {
     EXPECT_EQ(client_.take(), frame(kData, kEnd, 1, "c"));
 }
 
+TEST_F(Http2Proxy, ALargeBodyKeepsItsOrderAcrossAClosedWindow) {
+    std::string body;
+    for (int count = 0; body.size() < 110'000; ++count)
+        body += std::to_string(count);
+    send(client_, post(1, kEnd));
+    send(server(), "HTTP/1.1 200 OK\r\n\r\n" + body.substr(0, 40'000));
+    EXPECT_TRUE(send(server(), body.substr(40'000, 30'000)));  // the window ends in this part
+    EXPECT_TRUE(send(server(), body.substr(70'000)));
+    EXPECT_FALSE(send(server(), "more"));
+    EXPECT_TRUE(got(kData) == body.substr(0, 65'535));
+    send(client_, frame(kWindow, 0, 0, number(100'000)) + frame(kWindow, 0, 1, number(100'000)));
+    EXPECT_TRUE(got(kData) == body.substr(65'535));
+}
+
 TEST_F(Http2Proxy, AResponseThatWasCutDoesNotLookWhole) {
     send(client_, post(1, kEnd));
     send(server(), "HTTP/1.1 200 OK\r\n\r\na");
