@@ -12,6 +12,7 @@
 //   overloads   one for each pool, by its first slot (overload.hpp).
 //   uses      for each slot of a service: the widest Use of its server in the pools. Only lvsd writes them.
 //   moves     the addresses that go to another director (move.hpp). Only lvsd writes them.
+//   loads     for each row: how many clients the process has (client_share.hpp).
 //
 // An attacker may control a worker, so lvsd uses no number from here as an index without a bound.
 #pragma once
@@ -61,6 +62,10 @@ struct SharedMemory {
         std::atomic<std::uint64_t> generation, count;
         std::array<std::atomic<std::uint64_t>, kMoves> entries;
     };
+    struct alignas(64) Load {  // a cache line, because its process writes it in each turn
+        std::atomic<std::uint32_t> clients;
+        std::atomic<std::uint32_t> accepts;  // 1: the process takes new clients
+    };
 
     [[nodiscard]] std::size_t row_count() const { return std::min<std::size_t>(used_rows, kRows); }
     // The requests or connections that all processes have with this slot's server.
@@ -86,6 +91,7 @@ struct SharedMemory {
     std::array<Overload, kSlots> overloads;
     std::array<std::atomic<Use>, kSlots> uses;
     MoveTable moves;
+    std::array<Load, kRows> loads;
 };
 static_assert(std::atomic<Time>::is_always_lock_free);
 

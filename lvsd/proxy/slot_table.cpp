@@ -224,6 +224,7 @@ void SlotTable::retain_rows(std::span<const std::uint32_t> pids) {
         if (memory_.connections[row].is_used.exchange(0) != 0)
             for (auto& bucket : memory_.connections[row].buckets)
                 std::ranges::fill(bucket, 0);
+        memory_.loads[row].accepts = 0;
         memory_.rows[row].pid = 0;
     }
     memory_.used_rows = used;

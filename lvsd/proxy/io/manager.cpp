@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstddef>
 #include <set>
 
 #include "lvsd/model/tcp_proxy.hpp"
@@ -127,9 +128,10 @@ void ProxyManager::adopt(Fd descriptor) {
     }
     struct stat about {};
     if (::fstat(descriptor.get(), &about) != 0) return;
-    const bool lacks_moves = about.st_size == std::int64_t{sizeof(SharedMemory) - sizeof(SharedMemory::MoveTable)};
-    if (!lacks_moves && about.st_size != std::int64_t{sizeof(SharedMemory)}) return;
-    if (lacks_moves && ftruncate(descriptor.get(), sizeof(SharedMemory)) != 0) return;
+    // The memory of another build can end earlier or later.
+    const auto bytes = static_cast<std::size_t>(about.st_size);
+    if (bytes < offsetof(SharedMemory, moves)) return;
+    if (bytes < sizeof(SharedMemory) && ftruncate(descriptor.get(), sizeof(SharedMemory)) != 0) return;
     auto memory = map_memory(descriptor.get());
     if (!memory || memory->format != SharedMemory::kFormat) return;
     memory_ = std::move(memory);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <utility>
 
 #include "lvsd/proxy/io/worker_sources.hpp"
 #include "lvsd/runtime/clock.hpp"
@@ -57,18 +58,21 @@ void Worker::poll() {
     auto& balancer = *balancer_;
     std::array<epoll_event, 1024> events;
     const auto wait = std::chrono::ceil<std::chrono::milliseconds>(next_second_ - now_).count();
-    const std::int64_t longest = balancer.ready_count() != 0                   ? 0
-                                 : balancer.has_queue() || !undialled_.empty() ? 1
-                                 : balancer.has_moves()                        ? Balancer::kMoveInterval.count()
-                                 : balancer.clients() != 0                     ? kDeadlinePollMs
-                                                                               : 1000;
+    const bool awaits_others = balancer.has_queue() || !undialled_.empty() || !yielding_.empty();
+    const std::int64_t longest = balancer.ready_count() != 0 ? 0
+                                 : awaits_others             ? 1
+                                 : balancer.has_moves()      ? Balancer::kMoveInterval.count()
+                                 : balancer.clients() != 0   ? kDeadlinePollMs
+                                                             : 1000;
     // SIGCONT interrupts the call. Data that arrived during the stop must be read before a timeout is judged.
     const auto count =
         static_cast<int>(TEMP_FAILURE_RETRY(epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()),
                                                        static_cast<int>(std::clamp<std::int64_t>(wait, 0, longest)))));
-    now_ = monotonic_now();
+    const auto last_turn = std::exchange(now_, monotonic_now());
+    if (!yielding_.empty()) share_.on_yielded(now_ - last_turn);
     balancer.set_time(now_);
     balancer.apply_deadlines();
+    resume_yielding();
     for (const auto& event : std::span(events).first(static_cast<std::size_t>(std::max(count, 0)))) {
         auto* source = static_cast<Source*>(event.data.ptr);
         if (source == nullptr) {
@@ -91,12 +95,14 @@ void Worker::poll() {
     if (now_ >= next_second_) balancer.on_second();
     log_records();
     if (now_ >= next_second_) on_second(now_);
+    publish_load();
 }
 
 void Worker::on_second(Time now) {
     next_second_ = now + seconds(1);
     pipes_ -= std::exchange(spare_pipes_, {}).size();
     lacks_pipes_ = false;
+    share_.on_second();
     if (is_draining_ && balancer_->clients() == balancer_->tcp_clients()) memory_->rows[row_].counts_all = 1;
     for (auto& pool : socket_pools_)
         pool.is_requested = false;  // ask again if lvsd could not create sockets

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "lvsd/proxy/balancer.hpp"
+#include "lvsd/proxy/client_share.hpp"
 #include "lvsd/proxy/io/address_watch.hpp"
 #include "lvsd/proxy/io/log_writer.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
@@ -88,6 +89,9 @@ private:
 
     // worker_sockets.cpp
     void accept(Listener& listener);
+    void add_client(Listener& listener, Fd fd, const Endpoint& from);
+    void publish_load();
+    void resume_yielding();
     void pause(Listener& listener);
     void dial(ServerConnection& server);
     [[nodiscard]] Fd take_transparent_socket(bool is_v6);  // without a descriptor if lvsd must send more first
@@ -125,6 +129,7 @@ private:
     std::vector<std::unique_ptr<Source>> sources_;                // by descriptor
     std::vector<std::unique_ptr<Source>> released_;
     std::vector<Listener*> paused_;       // until the next second
+    std::vector<Listener*> yielding_;     // left to the other workers for a moment
     std::vector<Connection*> undialled_;  // servers that wait for a socket
     std::vector<wire::Counted> unreported_;
     Source* bind_socket_ = nullptr;  // the netlink socket of late binding
@@ -133,6 +138,7 @@ private:
     AddressWatch addresses_;
     Mapping memory_;
     std::size_t row_ = 0;
+    ClientShare share_;
     std::optional<Balancer> balancer_;  // exists after the first command
     std::vector<Pipe> spare_pipes_;
     std::size_t pipes_ = 0;                        // spare or in use

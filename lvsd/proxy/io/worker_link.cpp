@@ -48,6 +48,7 @@ void Worker::begin_drain() {
 void Worker::stop_listening(Service& service) {
     for (auto* listener : std::exchange(service.listeners, {})) {
         std::erase(paused_, listener);
+        std::erase(yielding_, listener);
         unwatch(*listener);  // other processes have the same socket, so close() alone would leave it in the epoll set
         release(*listener);
     }
@@ -99,6 +100,7 @@ void Worker::handle(wire::Share& command) {
     memory_ = map_memory(sockets_.at(0).get());
     LVS_ASSERT(memory_);
     row_ = command.row;
+    share_ = ClientShare(*memory_, row_);
     std::uint64_t random = 0;
     static_cast<void>(!getrandom(&random, sizeof random, 0));
     balancer_.emplace(*memory_, row_, max_clients_, random);

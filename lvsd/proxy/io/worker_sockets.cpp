@@ -43,6 +43,13 @@ std::size_t queued_bytes(int socket, unsigned long request) {
     return ::ioctl(socket, request, &size) == 0 ? static_cast<std::size_t>(size) : 0;
 }
 
+// The length of the accept queue.
+std::size_t waiting_clients(int listener) {
+    tcp_info info{};
+    socklen_t size = sizeof info;
+    return getsockopt(listener, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 ? info.tcpi_unacked : 0;
+}
+
 // Unlike strerror(), this reads no locale, and its text is static.
 std::string_view text_of(int error) {
     const char* text = strerrordesc_np(error);
@@ -54,7 +61,7 @@ std::string_view text_of(int error) {
 // ---- new connections ----------------------------------------------------------------------------------------
 
 // The kernel wakes the first idle worker in a listener's queue. So a worker that has been woken goes to its end, and
-// takes only a few clients of a burst.
+// takes only a few clients of a burst. It takes one even beyond its share, because no other worker was woken for that.
 void Worker::accept(Listener& listener) {
     auto& service = *listener.service;
     if (!balancer_->has_room_for_client(service)) return pause(listener);
@@ -72,26 +79,50 @@ void Worker::accept(Listener& listener) {
             if (is_shortage(errno)) pause(listener);
             return;
         }
-        set_option(fd.get(), IPPROTO_TCP, TCP_NODELAY, 1);
-        const bool is_wildcard = listener.address.address.is_unspecified();
-        auto& client = balancer_->accept(listener.service, endpoint_of(from),
-                                         is_wildcard ? local_end_of(fd.get()) : listener.address, listener.address,
-                                         service.certificates != nullptr);
-        addresses_.on_client(client.local.address);
-        auto& socket = add_source(std::make_unique<Socket>(std::move(fd), client));
-        for (const auto& network : client.config->settings.proxy_protocol_from)
-            socket.owes_header |= contains(network, client.origin.source.address);
-        if (!socket.owes_header && !balancer_->admit(client)) continue;
-        socket.certificates = service.certificates;
-        client.tls_policy = service.tls_policy;
-        if (socket.certificates) socket.tls = socket.certificates->accept(socket.fd.get(), !client.is_tcp());
-        if (socket.tls) tickets_.attach(socket.tls.get(), service.name, socket.certificates->policy());
-        // A service that has connected to itself would do so for ever.
-        const bool is_loop = client.is_tcp() && is_wildcard && is_server_of(*client.config, client.local);
-        if (is_loop || (socket.certificates && !socket.tls) || !watch(socket, kStream))
-            balancer_->on_failed(client, {}, false);
-        else if (!socket.owes_header && !socket.tls)
-            balancer_->on_open(client, false);
+        add_client(listener, std::move(fd), endpoint_of(from));
+        publish_load();
+        // The first test saves a system call.
+        if (share_.should_yield(0) && share_.should_yield(waiting_clients(listener.fd.get()))) {
+            unwatch(listener);
+            return yielding_.push_back(&listener);
+        }
+    }
+}
+
+void Worker::add_client(Listener& listener, Fd fd, const Endpoint& from) {
+    const auto& service = *listener.service;
+    set_option(fd.get(), IPPROTO_TCP, TCP_NODELAY, 1);
+    const bool is_wildcard = listener.address.address.is_unspecified();
+    auto& client = balancer_->accept(listener.service, from, is_wildcard ? local_end_of(fd.get()) : listener.address,
+                                     listener.address, service.certificates != nullptr);
+    addresses_.on_client(client.local.address);
+    auto& socket = add_source(std::make_unique<Socket>(std::move(fd), client));
+    for (const auto& network : client.config->settings.proxy_protocol_from)
+        socket.owes_header |= contains(network, client.origin.source.address);
+    if (!socket.owes_header && !balancer_->admit(client)) return;
+    socket.certificates = service.certificates;
+    client.tls_policy = service.tls_policy;
+    if (socket.certificates) socket.tls = socket.certificates->accept(socket.fd.get(), !client.is_tcp());
+    if (socket.tls) tickets_.attach(socket.tls.get(), service.name, socket.certificates->policy());
+    // A service that has connected to itself would do so for ever.
+    const bool is_loop = client.is_tcp() && is_wildcard && is_server_of(*client.config, client.local);
+    if (is_loop || (socket.certificates && !socket.tls) || !watch(socket, kStream))
+        balancer_->on_failed(client, {}, false);
+    else if (!socket.owes_header && !socket.tls)
+        balancer_->on_open(client, false);
+}
+
+void Worker::publish_load() {
+    share_.publish(balancer_->clients(), !is_draining_ && paused_.empty());
+}
+
+void Worker::resume_yielding() {
+    for (auto* listener : std::exchange(yielding_, {})) {
+        const auto waiting = waiting_clients(listener->fd.get());
+        if (waiting != 0 && share_.should_yield(waiting))
+            yielding_.push_back(listener);
+        else if (!watch(*listener, kAccept))
+            pause(*listener);
     }
 }
 
