@@ -46,6 +46,8 @@ TlsContext new_context() {
     SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
     SSL_CTX_set_mode(context.get(),
                      SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+    // The chain is that of the file. OpenSSL must not search for one in each handshake, or take it from `client_ca`.
+    SSL_CTX_set_mode(context.get(), SSL_MODE_NO_AUTO_CHAIN);
     SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF |
                                            SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
     SSL_CTX_set_ciphersuites(context.get(),
@@ -241,9 +243,8 @@ Certificates::Certificates(const model::TlsSettings& settings, std::vector<Certi
         const bool is_required = settings.client_certificate == model::ClientCertificate::required;
         SSL_CTX_set_verify(context_.get(), SSL_VERIFY_PEER | (is_required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
                            nullptr);
-        // Without a valid file no client is trusted. The store must not add to the chain of our own certificate.
+        // Without a valid file no client is trusted.
         static_cast<void>(add_authorities(SSL_CTX_get_cert_store(context_.get()), *authorities));
-        SSL_CTX_set_mode(context_.get(), SSL_MODE_NO_AUTO_CHAIN);
         for (const auto& each : pem::read_chain(*authorities).certificates)
             SSL_CTX_add_client_CA(context_.get(), each.get());
         policy_ = hash_of(*authorities) + (is_required ? 1 : 0);

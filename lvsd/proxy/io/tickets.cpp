@@ -32,6 +32,7 @@ std::array<unsigned char, 32> derive(const std::string& secret, unsigned char pu
 
 void Tickets::prepare(SSL_CTX* context) {
     SSL_CTX_set_timeout(context, kSessionSeconds);
+    SSL_CTX_set_num_tickets(context, 1);  // a client of HTTP/2 needs one connection, and that brings the next ticket
     SSL_CTX_set_tlsext_ticket_key_evp_cb(context, on_ticket);
 }
 

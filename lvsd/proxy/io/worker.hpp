@@ -105,6 +105,7 @@ private:
     [[nodiscard]] bool splice_in(Socket& from);
     void write(Socket& socket);
     [[nodiscard]] ssize_t send(Socket& socket);
+    void flush_tls(Socket& socket);
     void end(Socket& socket);
     [[nodiscard]] Pipe take_pipe();  // without descriptors if none is left
     [[nodiscard]] Socket& socket_of(const Connection& connection) const;

@@ -21,13 +21,12 @@ using Ending = Connection::Ending;
 constexpr int kAcceptsPerTurn = 64, kSharedAcceptsPerTurn = 4;
 constexpr Duration kLeastConnectTimeout = std::chrono::seconds(1);
 constexpr std::size_t kFewSockets = 32;
-constexpr std::size_t kTlsRecord = 16384;
 // Linux gives one user 64 MiB of pipes. A socket without a pipe copies its bytes.
 constexpr int kPipeSize = 1024 * 1024;
 constexpr std::size_t kMaxPipes = 32;
 constexpr std::uint64_t kMinSplice = 32 * 1024;  // bytes that are left of a body
 
-// Converts the result of SSL_read() or SSL_write() to that of a system call. SSL_get_error() needs an empty error
+// Converts the result of SSL_read() to that of a system call. SSL_get_error() needs an empty error
 // queue, so the worker clears the queue after every OpenSSL call that can fail.
 ssize_t tls_result(const SSL* connection, int result) {
     if (result > 0) return result;
@@ -102,7 +101,7 @@ void Worker::add_client(Listener& listener, Fd fd, const Endpoint& from) {
     if (!socket.owes_header && !balancer_->admit(client)) return;
     socket.certificates = service.certificates;
     client.tls_policy = service.tls_policy;
-    if (socket.certificates) socket.tls = socket.certificates->accept(socket.fd.get(), !client.is_tcp());
+    if (socket.certificates) socket.begin_tls(socket.certificates->accept(socket.fd.get(), !client.is_tcp()));
     if (socket.tls) tickets_.attach(socket.tls.get(), service.name, socket.certificates->policy());
     // A service that has connected to itself would do so for ever.
     const bool is_loop = client.is_tcp() && is_wildcard && is_server_of(*client.config, client.local);
@@ -186,8 +185,8 @@ void Worker::shake_hands(Socket& socket) {
         if (!header.empty() &&
             ::send(socket.fd.get(), header.data(), header.size(), MSG_NOSIGNAL) != std::ssize(header))
             return fail(text_of(errno));
-        socket.tls = server_tls_.connect(now_, socket.fd.get(),
-                                         {settings, key, server.to, name, server.home != nullptr, is_http2});
+        socket.begin_tls(server_tls_.connect(now_, socket.fd.get(),
+                                             {settings, key, server.to, name, server.home != nullptr, is_http2}));
         if (!socket.tls) return fail("TLS cannot begin with these settings and this name");
     }
     const int result = SSL_do_handshake(socket.tls.get());
@@ -206,7 +205,7 @@ void Worker::shake_hands(Socket& socket) {
 std::size_t Worker::unacknowledged(const Socket& socket) const {
     const auto size = queued_bytes(socket.fd.get(), SIOCOUTQ);
     if (!socket.tls || size == 0) return size;
-    return size >= BIO_number_written(SSL_get_wbio(socket.tls.get())) - socket.written_before ? SIZE_MAX : 1;
+    return size >= socket.tls_writer.total_sent() - socket.written_before ? SIZE_MAX : 1;
 }
 
 // ---- one step of a connection -------------------------------------------------------------------------------
@@ -225,6 +224,8 @@ void Worker::serve(Connection& connection) {
     balancer.advance(connection);
     const bool reads = socket.can_read && balancer.wants_input(connection);
     if (reads) read(socket);
+    // The buffer was too small. A second read lets the other side send both parts at once.
+    if (reads && !socket.tls && socket.can_read && !socket.has_ended && balancer.wants_input(connection)) read(socket);
     if (socket.can_write && socket.error == 0 && connection.forced == Ending::none) write(socket);
     // After an error the socket may still hold bytes, such as a server's response to an upload that it refuses.
     if (socket.has_failed && connection.forced == Ending::none) {
@@ -364,20 +365,25 @@ ssize_t Worker::send(Socket& socket) {
     } else {
         if (!socket.connection.is_client &&
             output.total_sent() == static_cast<ServerConnection&>(socket.connection).sent_before)
-            socket.written_before = BIO_number_written(SSL_get_wbio(socket.tls.get()));
-        // OpenSSL writes each record by itself. The cork lets the kernel send them in few segments.
-        const bool corks = bytes.size() > 2 * kTlsRecord;
-        if (corks) set_option(socket.fd.get(), IPPROTO_TCP, TCP_CORK, 1);
-        for (ssize_t size = 1; size > 0 && sent < std::ssize(bytes); sent += std::max<ssize_t>(size, 0))
-            size = tls_result(socket.tls.get(), SSL_write(socket.tls.get(), bytes.data() + sent,
-                                                          static_cast<int>(std::ssize(bytes) - sent)));
-        if (corks) set_option(socket.fd.get(), IPPROTO_TCP, TCP_CORK, 0);
+            socket.written_before = socket.tls_writer.total_sent();
+        sent = static_cast<ssize_t>(socket.tls_writer.send(bytes));
+        if (sent != std::ssize(bytes) && !would_block()) socket.on_error(errno);
     }
     socket.can_write = sent == std::ssize(bytes);
     return sent;
 }
 
+// Sends the records that no output has taken along: those of the handshake, tickets and alerts.
+void Worker::flush_tls(Socket& socket) {
+    if (!socket.can_write) return;
+    socket.can_write = socket.tls_writer.flush();
+    if (socket.can_write || would_block()) return;
+    socket.on_error(errno);
+    balancer_->wake(socket.connection);
+}
+
 void Worker::end(Socket& socket) {
+    if (socket.tls) flush_tls(socket);
     auto& connection = socket.connection;
     const auto ending = Balancer::ending(connection);
     if (ending == Ending::none) return;
@@ -386,14 +392,19 @@ void Worker::end(Socket& socket) {
         // A server's last words, such as an error message, reach the client before the reset.
         if (connection.forced == Ending::none && queued_bytes(fd, SIOCOUTQNSD) != 0) return;
         set_option(fd, SOL_SOCKET, SO_LINGER, linger{.l_onoff = 1, .l_linger = 0});
-    } else if (!std::exchange(socket.is_shut, true)) {
-        if (socket.tls && connection.is_open && socket.error == 0) {
+    } else if (socket.tls && connection.is_open && socket.error == 0) {
+        if (!std::exchange(socket.is_tls_shut, true)) {
             static_cast<void>(SSL_shutdown(socket.tls.get()));
             ERR_clear_error();
+            flush_tls(socket);
         }
-        if (ending == Ending::shut_down) ::shutdown(fd, SHUT_WR);
+        // Without close_notify, the peer must take the data for truncated.
+        if (connection.forced == Ending::none && !socket.has_failed && socket.tls_writer.unsent() != 0) return;
     }
-    if (ending == Ending::shut_down) return;
+    if (ending == Ending::shut_down) {
+        if (!std::exchange(socket.is_shut, true)) ::shutdown(fd, SHUT_WR);
+        return;
+    }
     if (socket.pipe.in) --pipes_;
     release(socket);
     balancer_->remove(connection);

@@ -8,6 +8,7 @@
 #include <cerrno>
 
 #include "lvsd/proxy/io/certificate.hpp"
+#include "lvsd/proxy/io/tls_writer.hpp"
 #include "lvsd/proxy/io/worker.hpp"
 #include "lvsd/runtime/socket_address.hpp"
 
@@ -60,6 +61,10 @@ struct Worker::Socket : Source {
         has_failed |= (events & EPOLLERR) != 0;
         has_urgent |= (events & EPOLLPRI) != 0;
     }
+    void begin_tls(TlsConnection with) {  // null: OpenSSL has failed
+        tls = std::move(with);
+        if (tls) tls_writer.attach(tls.get(), fd.get());
+    }
     // A large read promises more of them. A few bytes are cheaper to copy.
     void on_read(ssize_t size) {
         if (size >= 8192)
@@ -74,6 +79,7 @@ struct Worker::Socket : Source {
     }
     Connection& connection;
     std::shared_ptr<const Certificates> certificates;
+    TlsWriter tls_writer;
     TlsConnection tls;
     Pipe pipe;                         // holds the bytes to send while Output::piped is not 0
     std::uint64_t written_before = 0;  // with TLS to a server: the encrypted bytes before the latest request
@@ -84,6 +90,7 @@ struct Worker::Socket : Source {
     bool has_urgent = false;   // it has got urgent data, at which a read stops short and splice(2) stops for good
     bool owes_header = false;  // the PROXY protocol header has not arrived yet
     bool has_keepalive = false;
+    bool is_tls_shut = false;  // close_notify is sent, or waits in `tls_writer`
     bool is_shut = false;      // for writing
     std::uint8_t splices = 0;  // it uses splice(2) for so many more reads
 };
