@@ -37,7 +37,7 @@ from _layer7_peers import FAR, HOST, KINDS, PORTS, SERVER, nginx_config
 
 SCALE = int(os.environ.get("LVSD_BENCH_SCALE", "1"))
 PAGE = (32, 8, 64, 16, 1, 1, 2, 2, 4, 4)  # the KB of the responses in a visit
-FILES = {f"{size}k": size << 10 for size in (*PAGE, 256)} | {"10m": 10 << 20}
+FILES = {f"{size}k": size << 10 for size in (*PAGE, 256)} | {"4m": 4 << 20, "10m": 10 << 20}
 ONE_WAY = 0.015  # seconds, for a client that is far away
 TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 0x1, 0x1000
 
@@ -163,11 +163,12 @@ def connection(sizes: tuple[int, ...], *options: str):
     return of
 
 
-def busiest_worker(proxy) -> tuple[float]:
-    """The microseconds that a request costs the busiest thread, on average. That thread limits the rate."""
+def busiest_worker(proxy) -> tuple[float, float]:
+    """The microseconds that a request costs the busiest thread, and its percentage of the two busiest. That thread limits the rate."""
     before, requests = proxy.nanoseconds_by_thread(), scaled(4000, 64)
     h2load(proxy, "https:/1k", requests, "-c64", "--h1")
-    return (max(spent - before.get(task, 0) for task, spent in proxy.nanoseconds_by_thread().items()) / requests / 1e3,)
+    spent = [total - before.get(task, 0) for task, total in proxy.nanoseconds_by_thread().items()]
+    return max(spent) / requests / 1e3, 100 * max(spent) / sum(sorted(spent)[-2:])
 
 
 def grpc_connections(proxy) -> tuple[int]:
@@ -210,14 +211,14 @@ def far_upload(proxy) -> tuple[float]:
 
 
 def idle_memory(proxy) -> tuple[float]:
-    """Each connection has had one short request."""
+    """Each connection has had one request of a browser."""
     import h2.connection
     import h2.events
 
     def open_one() -> None:
         link, state, events = stack.enter_context(proxy.connect("h2")), h2.connection.H2Connection(), []
         state.initiate_connection()
-        state.send_headers(1, [(":method", "GET"), (":scheme", "https"), (":authority", HOST), (":path", "/1k")], end_stream=True)
+        state.send_headers(1, [(":method", "GET"), (":scheme", "https"), (":authority", HOST), (":path", "/1k"), *BROWSER.items()], end_stream=True)
         link.sendall(state.data_to_send())
         while not any(isinstance(event, h2.events.StreamEnded) for event in events):
             data = link.recv(65536)
@@ -297,21 +298,21 @@ class Load:
     is_counted: bool = False
 
 
-def counted(name: str, target: str, *arguments, profile: str = "requests", **more) -> Load:
-    return Load({name: ("instructions", target)}, cost(*arguments, unit=1, **more), profile, rounds=1, is_counted=True)
+def counted(name: str, *arguments, profile: str = "requests", **more) -> Load:
+    return Load({name: ("instructions", "-")}, cost(*arguments, unit=1, **more), profile, rounds=1, is_counted=True)
 
 
 def timed(name: str, *arguments, **more) -> Load:
-    return Load({name: ("CPU us", "1.0")}, cost(*arguments, **more), rounds=11)
+    return Load({name: ("CPU us", "-")}, cost(*arguments, **more), rounds=11)
 
 
 LOADS = [
-    Load({VISIT: ("CPU us", "1.0")}, connection(PAGE, "-m6"), "visit", rounds=41),
+    Load({VISIT: ("CPU us", "0.98")}, connection(PAGE, "-m6"), "visit", rounds=41),
     Load({"whole: a TLS connection with one request": ("CPU us", "1.0")}, connection((1,), "--h1"), rounds=21),
-    counted("browser: HTTP/1.1", "0.60", "http:/1k", 1000, "--h1", clients=8),
-    counted("small: HTTP/1.1", "0.70", "http:/1k", 1000, "--h1", clients=8, fields={}),
-    counted("browser: HTTP/1.1 through rules", "0.70", "http:/api/1k", 1000, "--h1", clients=8, profile="rules"),
-    counted("small: TLS passed through", "1.0", "https:/1k", 1000, "--h1", clients=8, fields={}, profile="passed"),
+    counted("browser: HTTP/1.1", "http:/1k", 1000, "--h1", clients=8),
+    counted("small: HTTP/1.1", "http:/1k", 1000, "--h1", clients=8, fields={}),
+    counted("browser: HTTP/1.1 through rules", "http:/api/1k", 1000, "--h1", clients=8, profile="rules"),
+    counted("small: TLS passed through", "https:/1k", 1000, "--h1", clients=8, fields={}, profile="passed"),
     timed("browser: HTTP/1.1, timed", "http:/1k", 1000, "--h1", clients=8),
     timed("browser: HTTP/1.1 with TLS", "https:/1k", 1000, "--h1", clients=8),
     timed("browser: HTTP/2, 1 stream", "https:/1k", 1000, clients=8),
@@ -319,14 +320,15 @@ LOADS = [
     timed("small: HTTP/1.1 with TLS", "https:/1k", 1000, "--h1", clients=8, fields={}),
     timed("small: HTTP/2", "https:/1k", 1000, clients=8, fields={}),
     Load({"workers: one": ("CPU us", "1.0")}, busiest_worker, "one"),
-    Load({"workers: two, the busier one": ("CPU us", "1.0")}, busiest_worker, "two"),
+    Load({"workers: two, the busier one": ("CPU us", "1.0"), "workers: two, the share of the busier one": ("%", "53 %")}, busiest_worker, "two", rounds=9),
     Load({"gRPC: 100 calls at once": ("CPU us", "0.9")}, cost("https:/grpc/call.grpc", 3000, "-dgrpc/call.grpc", streams=100, fields=GRPC)),
     Load({"gRPC: server connections": ("connections", "2 connections")}, grpc_connections, rounds=1, is_fresh=True),
     Load({"bulk: 10 MB down, no TLS": ("CPU us", "1.0")}, cost("http:/10m", 16, "--h1", clients=4), "bulk"),
     Load({"bulk: 10 MB up, no TLS": ("CPU us", "1.0")}, cost("http:/sink/", 16, "--h1", "-d10m", clients=4), "bulk"),
-    Load({"bulk: HTTP/2, 100 streams of 256 KB": ("CPU us", "1.0")}, cost("https:/256k", 300, streams=100), "bulk"),
+    Load({"bulk: HTTP/2, 100 streams of 256 KB": ("CPU us", "1.0")}, cost("https:/256k", 300, streams=100), "bulk", rounds=11),
+    Load({"bulk: HTTP/2, one stream of 4 MB": ("CPU us", "1.1")}, cost("https:/4m", 12), "bulk", rounds=11),
     Load({"far: HTTP/2 upload of 10 MB over 30 ms": ("ms", "1.1")}, far_upload, "far", rounds=3),
-    Load({"memory: an idle HTTP/2 connection": ("KB", "1.0")}, idle_memory, rounds=1, is_fresh=True),
+    Load({"memory: an idle HTTP/2 connection": ("KB", "-")}, idle_memory, rounds=1, is_fresh=True),
     Load({"certificates: longest wait in a renewal": ("ms", "1.0"), "certificates: start": ("CPU ms", "1.5")}, start_and_renewal, "", rounds=3),
     Load({"burst: failed requests": ("requests", "0 requests"), "burst: server connections": ("connections", "as HAProxy")}, bursts,
          rounds=1, is_fresh=True),
