@@ -453,14 +453,19 @@ END
                 if servers == 4096:
                     self.result("memory/server", (before - available()) / servers)
                     self.result("netlink add server/4096", spent / servers)
-                # Every server's route is looked up once, which is not what is asked here.
-                self.pktgen(servers, VIP, flows=servers, source="10.0.3.1")
+                # Every server's route is looked up once, which is not what is asked here. A link that comes up voids the routes.
+                self.quiet()
+                self.pktgen(4096, VIP, flows=4096, source="10.0.3.1")
+                self.quiet()
                 for name in self.some:
                     if not self.switch(name):
                         continue
                     self.pktgen(32, VIP, flows=32, source="10.0.3.1")
                     self.result(f"new {name}/{servers}", self.fresh(256))
                     self.quiet()
+                    if servers in (4, 4096) and name in ("rr", "wlc"):
+                        self.result(f"new {name}, busy/{servers}", self.pktgen(32768, VIP, flows=32768, source="10.0.3.2"))
+                        self.quiet()
                 if self.switch("wlc") and self.set_retry(False):
                     self.result(f"new wlc, retry off/{servers}", self.fresh(256))
 

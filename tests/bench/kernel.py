@@ -45,7 +45,8 @@ def _chosen(variable: str, option: str) -> list[str]:
 # Two measurements of one module that should be nearly the same, and by how much the first may be more.
 FLAT = {
     "new {}: 4096 servers to 4": ("new {}/4096", "new {}/4", 1.05),
-    "the same with wlc, retry off": ("new wlc, retry off/4096", "new wlc, retry off/4", 1.05),
+    "new {}, 32768 at full speed: 4096 servers to 4": ("new {}, busy/4096", "new {}, busy/4", 1.05),
+    "new wlc, retry off: 4096 servers to 4": ("new wlc, retry off/4096", "new wlc, retry off/4", 1.05),
     "lookup: 1000000 connections to 1000": ("lookup connections/1000000", "lookup connections/1000", 1.15),
     "new of 100000 services to 1": ("new of services/100000", "new of services/1", 1.05),
     "add a service to 100000 to the first": ("add service/100000", "add service/1", 1.05),

@@ -3,6 +3,7 @@
  * Passive health checks.  Counts the connections that a server fails, and probes an idle server with
  * ARP or neighbour discovery.  outage.c draws the conclusions.
  */
+#include <net/arp.h>
 #include <net/neighbour.h>
 
 #include "table/health.h"
@@ -92,13 +93,26 @@ static void lvs_neigh_check(struct lvs_dest *dest, struct neighbour *n)
 		lvs_neigh_probe(dest, n);
 }
 
+/* The known IPv4 neighbour of the next hop to @s, without a reference; or NULL. */
+static struct neighbour *lvs_neigh_of(struct dst_entry *dst, const struct lvs_server *s)
+{
+	const struct rtable *rt = container_of(dst, struct rtable, dst);
+
+	if (s->af != AF_INET || rt->rt_gw_family == AF_INET6)
+		return NULL;
+	return __ipv4_neigh_lookup_noref(dst->dev, (__force u32)(rt->rt_gw_family ? rt->rt_gw4 : s->addr.ip));
+}
+
 void lvs_dest_probe_neigh(struct lvs_dest *dest)
 {
 	enum { STEP = HZ / 50 + 1 };
 	u32 now = (u32)jiffies;
+	struct neighbour *n, *held = NULL;
 	struct dst_entry *dst;
-	struct neighbour *n;
 
+	/* A neighbour that has just answered would get no probe.  Among many servers, each connection would pay for the lookup. */
+	if (now - READ_ONCE(dest->health.confirmed) < LVS_PROBE_IDLE && !(READ_ONCE(dest->server.flags) & LVS_SERVER_SILENT))
+		return;
 	if (now - READ_ONCE(dest->health.checked) < STEP)
 		return;
 	WRITE_ONCE(dest->health.checked, now);
@@ -115,14 +129,17 @@ void lvs_dest_probe_neigh(struct lvs_dest *dest)
 		lvs_neigh_assume_reachable(dest);
 		return;
 	}
-	n = dst_neigh_lookup(dst, &dest->server.addr);
+	n = lvs_neigh_of(dst, &dest->server);
+	if (unlikely(!n))
+		n = held = dst_neigh_lookup(dst, &dest->server.addr);
 	if (!n)
 		return;
 	if (READ_ONCE(n->nud_state) & (NUD_PERMANENT | NUD_NOARP))
 		lvs_neigh_assume_reachable(dest);
 	else
 		lvs_neigh_check(dest, n);
-	neigh_release(n);
+	if (held)
+		neigh_release(held);
 }
 
 /* Jiffies since @dest answered a client or a probe. */
