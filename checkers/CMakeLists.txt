@@ -12,7 +12,7 @@ lvs_library(lvs_checkers health.cpp schedule.cpp reason.cpp probe.cpp kinds.cpp 
     kinds/dialog.cpp kinds/dialog_messages.cpp kinds/dialog_kinds.cpp kinds/agent.cpp kinds/agent_reply.cpp kinds/script.cpp kinds/file.cpp
     kinds/database.cpp kinds/redis.cpp kinds/sentinel.cpp http/patroni.cpp sql/sql.cpp sql/mysql.cpp sql/postgres.cpp sql/session.cpp
     sql/login_filter.cpp tls/tls.cpp tls/tls_context.cpp tls/tls_sessions.cpp tls/tls_kinds.cpp tls/digests.cpp
-    wire.cpp wire_spec.cpp)
+    watch.cpp wire.cpp wire_spec.cpp)
 target_link_libraries(lvs_checkers PUBLIC lvs_model lvs_regex lvs_runner PRIVATE Boost::json OpenSSL::SSL
     PkgConfig::NGHTTP2 resolv)
 

@@ -60,6 +60,7 @@ struct Status {
     std::uint64_t failures = 0;
     std::string reason;
     Finding finding{};
+    bool is_refused = false;  // Watch::is_refused()
     friend bool operator==(const Status&, const Status&) = default;
 };
 
@@ -77,7 +78,7 @@ namespace lvs::checkers::wire {
 
 inline constexpr std::size_t kMaxMessage = std::size_t{96} * 1024;
 inline constexpr std::uint32_t kMaxChecks = 1'000'000;
-inline constexpr std::uint32_t kVersion = 8;
+inline constexpr std::uint32_t kVersion = 9;
 inline constexpr std::size_t kMaxAsks = 1024;    // in one message
 inline constexpr std::size_t kMaxSockets = 250;  // in one message; the kernel takes 253
 

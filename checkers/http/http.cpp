@@ -11,6 +11,7 @@
 #include "checkers/http/patroni.hpp"
 #include "checkers/kinds/database.hpp"
 #include "checkers/reason.hpp"
+#include "checkers/watch.hpp"
 #include "lvsd/base/regex.hpp"
 
 namespace lvs::checkers {
@@ -81,6 +82,7 @@ constexpr std::array kHttpKeys{
                    "back a deposed primary.",
             .example = "true",
             .otherwise = "true if the body is that of Patroni; with another method than GET, if the path is"},
+    kWatchKey,
 };
 
 struct HttpPlan final : Plan {
@@ -308,6 +310,7 @@ std::span<const KeySpec> http_keys() {
 }
 
 Result<PlanPtr> make_http_plan(const Params& params, bool inside_tls) {
+    if (auto watch = validate_watch(params); !watch) return std::unexpected(watch.error());
     auto plan = std::make_shared<HttpPlan>();
     plan->inside_tls = inside_tls;
     if (auto request = read_request(params, *plan); !request) return std::unexpected(request.error());

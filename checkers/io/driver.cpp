@@ -8,6 +8,7 @@
 #include <array>
 #include <cerrno>
 
+#include "checkers/kind.hpp"
 #include "checkers/reason.hpp"
 #include "lvsd/base/hash.hpp"
 #include "lvsd/runtime/clock.hpp"
@@ -82,6 +83,12 @@ struct Driver::Check {
         Fd socket{};
     };
 
+    struct Idle {  // with `watch`
+        Watch watch;
+        std::unique_ptr<Run> connection;
+        std::uint32_t run_number = 0;
+    };
+
     Check(const CheckSpec& spec, PlanPtr shared_plan)
         : id(spec.id),
           target(spec.target),
@@ -95,6 +102,7 @@ struct Driver::Check {
             binding = std::make_unique<Binding>(
                 Binding{spec.source, spec.proxy_protocol.value_or(model::ProxyProtocol::off)});
         if (needs_privileged_socket(spec, plan->transport())) privileged = std::make_unique<PrivilegedSocket>();
+        if (!privileged && value_or(spec.params, kWatchKey.key, false)) idle = std::make_unique<Idle>();
     }
 
     CheckId id;
@@ -102,6 +110,7 @@ struct Driver::Check {
     PlanPtr plan;
     std::unique_ptr<Binding> binding;
     std::unique_ptr<PrivilegedSocket> privileged;
+    std::unique_ptr<Idle> idle;
     Schedule schedule;
     Assessment result;
     Duration interval;
@@ -315,7 +324,29 @@ void Driver::conclude(Check& check, Verdict verdict, Time now) {
         check.urgency = Check::Urgency::next_run;
         hurry(check, now);
     }
+    if (check.idle)
+        carry_out(check, check.idle->watch.on_run(now, check.result.last().outcome, check.result.health().state()),
+                  now);
     if (has_changed) on_change_(check.id);
+}
+
+void Driver::carry_out(Check& check, Watch::Action action, Time now) {
+    if (action == Watch::Action::run_check) run_now(check.id, now);
+    if (action != Watch::Action::connect) return;
+    auto& idle = *check.idle;
+    idle.run_number = ++run_number_;
+    idle.connection = std::make_unique<SocketRun>(idle_plan(), check.target, 0);
+    if (const auto verdict = idle.connection->open(check.target, check.binding.get(), {}))
+        return end_idle(check, *verdict, now);
+    epoll_event event{.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data = {}};
+    event.data.u64 = tag_of(static_cast<std::uint32_t>(check.id), idle.run_number, 0);
+    if (epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, idle.connection->descriptor(0), &event) != 0)
+        end_idle(check, Verdict::skipped("no memory"), now);
+}
+
+void Driver::end_idle(Check& check, const Verdict& verdict, Time now) {
+    check.idle->connection.reset();
+    carry_out(check, check.idle->watch.on_end(now, verdict.outcome == Outcome::failed), now);
 }
 
 // Sets the next start. While results contradict the state, fast_interval counts. If the run took longer than that, the
@@ -388,6 +419,11 @@ void Driver::on_event(std::uint64_t tag, std::uint32_t events) {
     }
     // An event of a run that ended earlier in the same round is stale.
     auto* check = find(CheckId{static_cast<std::uint32_t>(tag) & kSlotMask});
+    if (check && check->idle && check->idle->connection && check->idle->run_number == tag >> 32U) {
+        if (const auto verdict = check->idle->connection->on_event(0, events))
+            end_idle(*check, *verdict, monotonic_now());
+        return;
+    }
     if (!check || check->run_number != tag >> 32U) return;
     const auto part = static_cast<std::uint8_t>(tag >> 24U);
     if (part == kWatchedPart && !check->run)
@@ -452,7 +488,8 @@ std::optional<Status> Driver::take_status(CheckId id) {
                   .runs = check->runs,
                   .failures = check->failures,
                   .reason = check->result.last().reason,
-                  .finding = check->result.last().finding};
+                  .finding = check->result.last().finding,
+                  .is_refused = check->idle && check->idle->watch.is_refused()};
 }
 
 }  // namespace lvs::checkers

@@ -24,6 +24,7 @@
 
 #include "checkers/io/run.hpp"
 #include "checkers/lag.hpp"
+#include "checkers/watch.hpp"
 #include "checkers/wire.hpp"
 #include "lvsd/base/timer_queue.hpp"
 
@@ -93,6 +94,8 @@ private:
     void record_poll(Time now);
     [[nodiscard]] Time deadline_of(Check& check, Time now) const;
     void hurry(Check& check, Time now);
+    void carry_out(Check& check, Watch::Action action, Time now);
+    void end_idle(Check& check, const Verdict& verdict, Time now);
     void on_event(std::uint64_t tag, std::uint32_t events);
     void on_timer(std::uint32_t slot, Time now);
 

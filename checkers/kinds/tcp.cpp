@@ -5,6 +5,7 @@
 
 #include "checkers/kinds/database.hpp"
 #include "checkers/reason.hpp"
+#include "checkers/watch.hpp"
 
 namespace lvs::checkers {
 
@@ -40,6 +41,7 @@ constexpr std::array kTcpKeys{
                 "How lvsd closes the connection. A reset costs the director and the server least, but some servers log "
                 "it as an error.",
             .example = "\"fin\""},
+    kWatchKey,
 };
 
 struct TcpPlan final : Plan {
@@ -99,6 +101,7 @@ std::unique_ptr<Probe> TcpPlan::start(const Endpoint& /*target*/, std::uint64_t 
 }
 
 Result<PlanPtr> make_tcp(const Params& params) {
+    if (auto watch = validate_watch(params); !watch) return std::unexpected(watch.error());
     auto plan = std::make_shared<TcpPlan>();
     plan->send = value_or<std::string>(params, "send", "");
     plan->expect = value_or<std::string>(params, "expect", "");

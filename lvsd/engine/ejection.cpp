@@ -33,6 +33,14 @@ void note(Time now, Failures& failures, const ipvs::FailureReport& report) {
     failures.reason = describe(now, failures, report.failure);
 }
 
+// With `require = "any"`, one check says too little.
+bool may_eject_by_watch(const Service& service, std::size_t index) {
+    const auto& server = service.servers[index];
+    const bool has_other_checks = server.needs_any && service.status.servers[index].checks.size() > 1;
+    return server.eligibility == Eligibility::ready && !has_other_checks &&
+           service.status.config->runs_on(model::Planes::ipvs) && !selects_one(service);
+}
+
 }  // namespace
 
 // A server without a port of its own is known by the port of the service's first address.
@@ -90,6 +98,14 @@ void Engine::Impl::on_run(Time now, CheckId id, const Run& run, Changes& out) {
     for (const auto& [user, service] : found->second.users) {
         auto& server = service->servers[user.second];
         auto& ejection = server.failures.ejection;
+        if (!ejection && run.is_refused && !run.passed && may_eject_by_watch(*service, user.second)) {
+            server.failures.reason = "refuses connections";
+            out.emplace_back(ServerFailed{service->status.config->name, service->status.servers[user.second].address,
+                                          server.failures.reason});
+            ServerSelector(slots, desired, &dirty)
+                .set_ejection(now, *service, user.second, Ejection{run.began, {id}, true}, out);
+            time_ramps(now, *service);
+        }
         if (!ejection || run.began < ejection->since) continue;
         if (!run.passed && !ejection->is_proved) {
             ServerSelector(slots, desired, &dirty)

@@ -61,6 +61,7 @@
 // or cannot be reached is ejected. It gets no new connections until all of its checks (with require = any: one) have
 // passed in runs that began later, or until they mark it down. Ejected servers count for the quorum, and are used if no other
 // server can serve. After a check has disproved a report, the server is not ejected again for kEjectionHoldOff.
+// A failed run with Run::is_refused ejects the server, too, with either module.
 //
 // Equal checks of the same target run only once, and all servers that have this check share the result. A check keeps
 // its id across reloads as long as a server uses it. A server keeps its state and history across a reload as long as
@@ -353,6 +354,7 @@ struct Verdict {
 struct Run {  // one run of a check
     Time began{};
     bool passed = false;
+    bool is_refused = false;  // with `watch`: the server has refused the idle connection
 };
 
 // The changes a configuration would make, by service key; absent: the key is removed.

@@ -21,6 +21,7 @@ from .verdict import REFUSED_BY_DR, UNEXCUSED, excuse
 
 GENTLE_SHARE = 0.25  # In this last part no process is replaced, because a new one would hide the leaks of the old one.
 GROWTH = 1.2  # memory may grow so much: lvsd fills its ring of events, and allocators keep what they once needed
+ALLOWED = {UNEXCUSED: 0, REFUSED_BY_DR: 2}  # a SYN can come between the death of a server and its ejection
 MEMORY_OF = "KB of "  # these rows only explain the sum
 LINK_DESCRIPTORS = "descriptors of lvsd-link"
 MORE_LINKS = 3  # both directors may dial on both networks at once, so they have one to four connections
@@ -90,7 +91,7 @@ def traffic_rows(traffic: Traffic, events: Events) -> list[dict]:
     for title, is_session in (("sessions broken", True), ("requests failed", False)):
         excuses = collections.Counter({UNEXCUSED: 0})
         excuses.update(excuse(failure, events.losses) for failure in traffic.failures if bool(failure.server) == is_session)
-        rows += [row(f"{title} {why}", count, count == 0 if why in (UNEXCUSED, REFUSED_BY_DR) else "-")
+        rows += [row(f"{title} {why}", count, count <= ALLOWED[why] if why in ALLOWED else "-")
                  for why, count in sorted(excuses.items())]
     return rows
 

@@ -119,7 +119,7 @@ virtual_router.web = {{ interface = "eth0", vrid = 51, preempt = false, addresse
 service_defaults = {{ scheduler = "{scheduler}", check = {{ kind = "http", port = 80, interval = "2s", timeout = "2s" }} }}
 {service("NAT")}, forward = "nat", {servers(1, 80)} }}
 {service("full NAT")}, forward = "fullnat", {servers(1, 80)} }}
-{service("DR")}, forward = "dr", {servers(0, 80)} }}
+{service("DR")}, forward = "dr", check = {{ kind = "http", interval = "2s", timeout = "2s", watch = true }}, {servers(0, 80)} }}
 {service("UDP")}, protocol = "udp", forward = "fullnat", {servers(1, 53)} }}
 {service("HTTPS")}, certificates = ["/etc/lvsd/site.pem"], routes = [{{ {servers(1, 80)} }}] }}
 """

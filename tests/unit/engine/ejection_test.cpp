@@ -69,6 +69,19 @@ TEST(Ejections, AreOutUntilACheckHasPassed) {
     EXPECT_EQ(cluster.status(0).state, ServerState::up);
 }
 
+TEST(Ejections, ByAWatchNeedARefusalAndAFailedRunAndSpareTheLastServer) {
+    Cluster cluster(2, false);
+    const auto run = [&cluster](CheckId id, bool passed, bool is_refused) {
+        cluster.engine.on_run(cluster.now, id, {cluster.now, passed, is_refused}, cluster.changes);
+        return cluster.table();
+    };
+    EXPECT_EQ(run(cluster.check(0), true, true), "10.0.0.1:80=1 10.0.0.2:80=1");
+    EXPECT_EQ(run(cluster.check(0), false, false), "10.0.0.1:80=1 10.0.0.2:80=1");
+    EXPECT_EQ(run(cluster.check(0), false, true), "10.0.0.1:80=0 10.0.0.2:80=1");
+    EXPECT_EQ(run(cluster.check(1), false, true), "10.0.0.1:80=1 10.0.0.2:80=1");
+    EXPECT_EQ(run(cluster.check(0), true, false), "10.0.0.1:80=1 10.0.0.2:80=0");
+}
+
 TEST(Ejections, FinishTheirSlowStart) {
     Cluster cluster(2);
     cluster.of.slow_start = 10s;
