@@ -66,8 +66,11 @@ inline constexpr std::uint32_t kLate = 0x08000000;
 inline constexpr std::uint32_t kLateClosed = 0x10000000;
 // A flag of our module: a connection is synchronised only after it has lasted a second.
 inline constexpr std::uint32_t kSyncLasting = 0x20000000;
+// A flag of our module for full NAT: a packet of either direction may reach any director.
+inline constexpr std::uint32_t kAllActive = 0x40000000;
 inline constexpr std::uint32_t kSettableFlags = kPersistent | kOnePacket | kSched1 | kSched2 | kSched3 | kNoRetry |
-                                                kFastNever | kFastAlways | kLate | kLateClosed | kSyncLasting;
+                                                kFastNever | kFastAlways | kLate | kLateClosed | kSyncLasting |
+                                                kAllActive;
 
 struct Counters {  // cumulative, and current rates per second
     std::uint64_t connections = 0, in_packets = 0, out_packets = 0, in_bytes = 0, out_bytes = 0;

@@ -77,6 +77,17 @@ const model::VirtualService* mixed_service(const model::Config& config) {
     return at == config.services.end() ? nullptr : &*at;
 }
 
+PortShares port_shares(std::uint64_t own, std::map<std::uint64_t, std::optional<IpAddress>> others) {
+    others[own].reset();
+    PortShares out{.count = 0};
+    for (const auto& [id, address] : others) {
+        if (id == own) out.own_rank = out.count;
+        if (address) out.ranks[*address] = out.count;
+        ++out.count;
+    }
+    return out;
+}
+
 bool RemoteDirectors::all_reachable_from(const IpAddress& own) const {
     return !has_multicast &&
            std::ranges::all_of(unicast, [&own](const IpAddress& other) { return other.family() == own.family(); });
@@ -107,7 +118,7 @@ std::optional<PeerSettings> plan_peers(const std::optional<IpAddress>& own, cons
                                        const PeersState& actual) {
     if (others.channel == RemoteDirectors::Channel::off) return PeerSettings{};
     if (others.channel == RemoteDirectors::Channel::broken || !own) return std::nullopt;
-    PeerSettings out{.own = own, .key = others.key};
+    PeerSettings out{.own = own, .key = others.key, .shares = others.shares};
     const auto add = [&out](const IpAddress& peer) {
         if (peer.family() == out.own->family() && peer != out.own && out.peers.size() < kMaxPeers)
             out.peers.insert(peer);

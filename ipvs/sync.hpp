@@ -62,6 +62,16 @@ struct SyncPlan {
 inline constexpr std::uint16_t kSyncPort = 8848;
 inline constexpr std::size_t kMaxPeers = 16, kPeerKeySize = 16;
 
+// How directors that are all active divide the source ports of full NAT. A rank is below `count`.
+struct PortShares {
+    std::uint32_t count = 1, own_rank = 0;
+    std::map<IpAddress, std::uint32_t> ranks{};  // by peer
+    friend bool operator==(const PortShares&, const PortShares&) = default;
+};
+// `others`: the ids of the other directors, with the address for unicast if it is known. Absent members of the cluster
+// must be among them. Then all directors get the same shares, whichever of them they hear.
+[[nodiscard]] PortShares port_shares(std::uint64_t own, std::map<std::uint64_t, std::optional<IpAddress>> others);
+
 // The other directors, as lvsd knows them from the channel between directors. Between two directors with our module,
 // the daemons use unicast (kmod/sync/sync.h); sync_peers.hpp sets this up. The kernel keeps its peers while no lvsd
 // runs.
@@ -75,6 +85,7 @@ struct RemoteDirectors {
     bool has_multicast = false;     // some director runs the daemons without unicast
     bool is_complete = false;       // all directors have had time to report, and run the daemons
     bool is_new = false;            // this lvsd has just started, so a peer of the kernel may not have reported yet
+    std::optional<PortShares> shares{};  // absent: no service has `shares_sources`
     // True if all other directors can receive unicast from this address.
     [[nodiscard]] bool all_reachable_from(const IpAddress& own) const;
     friend bool operator==(const RemoteDirectors&, const RemoteDirectors&) = default;
@@ -85,6 +96,7 @@ struct PeerSettings {
     std::string key{};
     bool multicast = true;  // multicast continues in addition to unicast
     std::set<IpAddress> peers{};
+    std::optional<PortShares> shares{};  // absent: the module derives them from the addresses
     friend bool operator==(const PeerSettings&, const PeerSettings&) = default;
 };
 

@@ -106,8 +106,15 @@ void encode_set_peers(const Header& header, const PeerSettings& settings, Bytes&
         writer.bytes(LVSD_IPVS_ATTR_OWN_ADDRESS, settings.own->bytes().data(), settings.own->bytes().size());
         if (!settings.key.empty()) writer.bytes(LVSD_IPVS_ATTR_KEY, settings.key.data(), settings.key.size());
         if (settings.multicast) writer.bytes(LVSD_IPVS_ATTR_MULTICAST, "", 0);
-        for (const auto& peer : settings.peers)
+        const auto& shares = settings.shares;
+        if (shares) {
+            writer.u32(LVSD_IPVS_ATTR_SHARES, shares->count);
+            writer.u32(LVSD_IPVS_ATTR_OWN_RANK, shares->own_rank);
+        }
+        for (const auto& peer : settings.peers) {
             writer.bytes(LVSD_IPVS_ATTR_PEER_ADDRESS, peer.bytes().data(), peer.bytes().size());
+            if (shares && shares->ranks.contains(peer)) writer.u32(LVSD_IPVS_ATTR_PEER_RANK, shares->ranks.at(peer));
+        }
     });
 }
 

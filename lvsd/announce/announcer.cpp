@@ -19,6 +19,7 @@ std::vector<IpAddress> announced_addresses(const model::VirtualService& service)
     std::vector<IpAddress> out{std::get<Endpoint>(service.match).address};
     for (const auto& more : service.more)
         out.push_back(more.address);
+    if (service.shares_sources) out.insert(out.end(), service.source_addresses.begin(), service.source_addresses.end());
     return out;
 }
 

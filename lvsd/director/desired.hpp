@@ -73,6 +73,8 @@ struct ClusterSettings {
     std::set<cluster::DirectorId> removed;
     std::vector<IpAddress> members{};
     bool is_applying = false;  // the configuration may differ from that of the others, and from the disk, for a moment
+    std::set<cluster::DirectorId> member_ids{};  // the others, also absent ones
+    bool shares_ports = false;                   // a service has `shares_sources`
     friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;
 };
 

@@ -74,6 +74,7 @@ public:
         });
         if (is_late) service.forward = Forward::fullnat;
         if (facts_.is_stock()) add_rule_for_any_server(service);
+        service.shares_sources = shares_sources(service);
         describe(service, used, moving);
         // The kernel's module would forget the client before the server answers, unless a persistence engine knows it.
         if (facts_.is_stock() && service.persistence_engine.empty() && std::exchange(service.one_packet, false))
@@ -125,6 +126,19 @@ public:
     }
 
 private:
+    // The address of a virtual router or of an interface is on one director only.
+    [[nodiscard]] bool shares_sources(const model::VirtualService& service) const {
+        const auto is_on_one = [this](const IpAddress& source) {
+            const auto is_from_it = [&source](const auto& path) { return path.second.source == source; };
+            return moving_.is_virtual(source) || std::ranges::any_of(facts_.paths, is_from_it);
+        };
+        const bool is_synchronised =
+            config_.sync.connections && !config_.sync.interface.empty() && config_.cluster.channel;
+        const bool is_on_all = service.announce != model::Announce::never && service.active == model::Active::always;
+        return facts_.module == Module::ours && is_synchronised && is_on_all && service.runs_on(model::Planes::ipvs) &&
+               !service.source_addresses.empty() && std::ranges::none_of(service.source_addresses, is_on_one);
+    }
+
     std::vector<IpAddress> resolve_server(const model::VirtualService& service, model::RealServer& server,
                                           const std::vector<model::VirtualAddress>& moving) {
         const auto& address = server.address.address;
@@ -174,7 +188,10 @@ private:
         shown.method = facts_.is_stock() ? state::FullNatMethod::nftables : state::FullNatMethod::ipvs;
         shown.sources.assign(sources.begin(), sources.end());
         shown.summary = names.empty() ? "no route leads to a server" : fmt::format("from {}", fmt::join(names, ", "));
-        if (is_fixed && !facts_.is_stock() && (!config_.routers.empty() || service.announce != model::Announce::never))
+        if (service.shares_sources)
+            shown.summary += ", which all active directors announce";
+        else if (is_fixed && !facts_.is_stock() &&
+                 (!config_.routers.empty() || service.announce != model::Announce::never))
             add_limit(service, FullNatLimit::fixed_source,
                       "the source address is fixed, so connections will not survive a failover (see fullnat.md)");
         if (service.active == model::Active::master)

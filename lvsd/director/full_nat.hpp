@@ -16,6 +16,7 @@
 //      that address through its own gateway, and may have none;
 //   4. the fixed address from which the director reaches the server.
 // The kernel's module skips 2 and 3. Its directors do not know each other's ports, so they must not share an address.
+// With our module, directors that are all active share `source_addresses`, and announce them like the service.
 #pragma once
 
 #include <map>

@@ -48,6 +48,7 @@ ipvs::ServiceSettings service_settings(const model::VirtualService& service) {
     // All active directors must compute the same Maglev table, regardless of earlier changes of servers.
     if (service.fallback && service.scheduler == "mh" && service.announce != model::Announce::never)
         out.flags |= ipvs::kSched3 | (service.persistence ? 0 : ipvs::kSyncLasting);
+    if (service.shares_sources) out.flags |= ipvs::kAllActive;
     if (service.one_packet) out.flags |= ipvs::kOnePacket;
     if (!service.retry) out.flags |= ipvs::kNoRetry;
     if (service.fast_path == model::FastPath::always) out.flags |= ipvs::kFastAlways;

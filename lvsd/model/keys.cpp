@@ -153,18 +153,21 @@ constexpr std::array kService{
                  "need the director as their gateway. With `dr`, direct routing, and `tun`, a tunnel, they need the "
                  "virtual address and must use the port of the service. With `routes`, `fullnat` is for late binding.",
              .example = R"("fullnat")"})),
-    KeyRow(used_on(Planes::ipvs).or_if(decides_once), Audience::everybody, Impact::visible,
-           brief(local(member<&VirtualService::source_addresses>(
-               {.key = "source_addresses",
-                .min = 1,
-                .max = 16,
-                .doc = "Only with `forward = \"fullnat\"`: the addresses that the servers see instead of the client's. "
-                       "Each allows about 64000 connections to one server. Connections survive a failover if these are "
-                       "addresses of the service's virtual router. With the kernel's IPVS module no connection "
-                       "survives, and the default is always the director's own address.",
-                .example = R"(["10.0.0.1", "10.0.0.5"])",
-                .otherwise = "such an address on the network that leads to the server; else, for a server behind a "
-                             "router, the address of the service; else the director's own address"})))),
+    KeyRow(
+        used_on(Planes::ipvs).or_if(decides_once), Audience::everybody, Impact::visible,
+        brief(local(member<&VirtualService::source_addresses>(
+            {.key = "source_addresses",
+             .min = 1,
+             .max = 16,
+             .doc =
+                 "Only with `forward = \"fullnat\"`: the addresses that the servers see instead of the client's. "
+                 "Each allows about 64000 connections to one server. Connections survive a failover if these are "
+                 "addresses of the service's virtual router. With `announce` and [sync] they are local routes on every "
+                 "director instead, and lvsd announces them, too. With the kernel's IPVS module no connection "
+                 "survives, and the default is always the director's own address.",
+             .example = R"(["10.0.0.1", "10.0.0.5"])",
+             .otherwise = "such an address on the network that leads to the server; else, for a server behind a "
+                          "router, the address of the service; else the director's own address"})))),
     KeyRow(used_on(Planes::ipvs).or_if(lacks_our_module), Audience::everybody, Impact::visible,
            brief(member<&VirtualService::proxy_protocol_in_kernel>(
                {.key = "proxy_protocol_in_kernel",

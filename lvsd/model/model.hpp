@@ -151,7 +151,8 @@ struct VirtualService {
     bool fallback = true;                      // sh, mh, dh: another server for clients whose server has weight 0
     Forward forward = Forward::nat;            // default of its servers
     std::vector<IpAddress> source_addresses;   // with full NAT; empty: lvsd chooses one for each server
-    bool proxy_protocol_in_kernel = false;     // with full NAT: our module writes the header, not lvsd-proxy
+    bool shares_sources = false;  // the director sets it: all active directors have and announce `source_addresses`
+    bool proxy_protocol_in_kernel = false;  // with full NAT: our module writes the header, not lvsd-proxy
     Select select = Select::all;
     bool failback = false;  // with Select::one: an earlier server of the file gets the connections back
     OnFailure on_failure = OnFailure::weight0;

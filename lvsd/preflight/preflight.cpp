@@ -107,8 +107,11 @@ private:
                 if (!holders_.contains(source) && !facts_.local.contains(source))
                     add(fmt::format(
                         "[virtual_service.{}]: no virtual router and no interface has {} of `source_addresses`, so the "
-                        "servers cannot answer; add it to the `addresses` of the virtual router",
-                        service.name, to_string(source)));
+                        "servers cannot answer; {}",
+                        service.name, to_string(source),
+                        config_.routers.empty() && service.announce != model::Announce::never
+                            ? fmt::format("run `ip route add local {} dev lo` on every director", to_string(source))
+                            : "add it to the `addresses` of the virtual router"));
     }
 
     void check_loops() {

@@ -31,6 +31,7 @@ It needs only Python's standard library, except for terminal.py and the client o
         late.py               a site with late binding
         fullnat.py            a site with full NAT in our module, programmed by netlink
         active.py, bgp.py     directors that are all active, and their routing daemons
+        active_fullnat.py     the same with full NAT
         random_operator.py    random steps with directors under systemd, and what must hold after each
         terminal.py           what a person sees of a program; it needs pyte
     Tests and measurements

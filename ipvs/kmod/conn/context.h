@@ -16,6 +16,7 @@ struct lvs_ctx {
 	bool candidate;		/* tunnelled: it shows its way if the stack leaves it unchanged */
 	u32 idle;		/* approximate jiffies since the connection's last packet */
 	bool moved;		/* the connection needs another server; see lvs_retry_tried() */
+	u8 relays;		/* how often peers have relayed it: packet/relay.h */
 	u32 hash;		/* hash of the packet as a request; not set if quoted */
 	struct lvs_pkt pkt;
 };

@@ -31,9 +31,12 @@ static bool lvs_linger_add(const struct lvs_conn *cp, const struct lvs_linger *d
 	return true;
 }
 
-/* The server may have missed or ignored the reset that led to CLOSE. */
+/* The server may have missed or ignored the reset that led to CLOSE.  Among active directors, only the port's owner acts. */
 static bool lvs_linger_may_be_open(const struct lvs_conn *cp)
 {
+	if (lvs_dest_is_all_active(cp->dest) &&
+	    !lvs_port_is_in_share(lvs_fullnat(cp)->pool, ntohs(cp->sport), lvs_port_share(&cp->ns->conns)))
+		return false;
 	if (lvs_conn_gate(cp)->stage < LVS_GATE_SYNCED || cp->state == LVS_TCP_TIME_WAIT)
 		return false;
 	return cp->state != LVS_TCP_CLOSE || (u32)jiffies - READ_ONCE(cp->lastuse) >= cp->timeout;

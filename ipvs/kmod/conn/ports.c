@@ -9,6 +9,13 @@ MODULE_PARM_DESC(source_ports, "full NAT uses so many ports from 1024 on, in poo
 
 /* -------------------------------------------------------------------- pools -- */
 
+static u16 lvs_pool_size(bool is_low)
+{
+	if (is_low)
+		return LVS_PORT_FIRST - LVS_LOW_PORT_FIRST;
+	return (u16)clamp(READ_ONCE(lvs_source_ports), (u32)LVS_PORTS_LEAST, (u32)LVS_PORTS);
+}
+
 static bool lvs_port_pool_is(const struct lvs_node *n, const void *key)
 {
 	const struct lvs_port_pool *pool = container_of(n, struct lvs_port_pool, node);
@@ -36,7 +43,7 @@ static noinline struct lvs_node *lvs_port_pool_add(struct lvs_conn_table *t, con
 	if (key->proto == IPPROTO_UDP)
 		pool->quota = kzalloc(sizeof(*pool->quota), GFP_ATOMIC | __GFP_NOWARN);
 	pool->key = *key;
-	pool->size = (u16)clamp(READ_ONCE(lvs_source_ports), (u32)LVS_PORTS_LEAST, (u32)LVS_PORTS);
+	pool->size = lvs_pool_size(false);
 	pool->seen = now;
 	pool->next = (u16)lvs_random_below(LVS_PORTS);
 	spin_lock_init(&pool->lock);
@@ -177,6 +184,14 @@ bool lvs_port_is_in_share(const struct lvs_port_pool *pool, u16 port, union lvs_
 	return i >= lvs_share_first(pool, share) && i < lvs_share_end(pool, share);
 }
 
+u32 lvs_port_owner(u16 port, union lvs_port_share share)
+{
+	bool is_low = port < LVS_PORT_FIRST;
+	u32 i = (u16)(port - (is_low ? LVS_LOW_PORT_FIRST : LVS_PORT_FIRST));
+
+	return min_t(u32, ((i + 1) * (share.others + 1U) - 1) / lvs_pool_size(is_low), share.others);
+}
+
 /* Must be called with pool->lock held. */
 static void lvs_port_mark_taken(struct lvs_port_pool *pool, u32 i)
 {
@@ -196,7 +211,7 @@ u16 lvs_port_take(struct lvs_port_pool *pool, union lvs_port_share share)
 		pool->next = lvs_port_random(pool, share) - LVS_PORT_FIRST;
 	if (pool->n_taken + pool->n_resting < LVS_PORTS) {
 		i = lvs_port_search(pool, false, pool->next, lvs_share_first(pool, share), lvs_share_end(pool, share));
-		if (i == LVS_PORTS && pool->key.proto == IPPROTO_TCP)
+		if (i == LVS_PORTS && pool->key.proto == IPPROTO_TCP && !share.is_strict)
 			i = lvs_port_search(pool, false, pool->next, 0, pool->size);
 	}
 	if (i < LVS_PORTS) {
@@ -268,12 +283,15 @@ void lvs_port_set_spare(struct lvs_port_pool *pool, u16 port, bool is_spare)
 	spin_unlock(&pool->lock);
 }
 
-u16 lvs_port_next_spare(struct lvs_port_pool *pool)
+u16 lvs_port_next_spare(struct lvs_port_pool *pool, union lvs_port_share share)
 {
 	u32 i;
 
 	spin_lock(&pool->lock);
-	i = lvs_port_search(pool, true, pool->oldest, 0, LVS_PORTS);
+	if (share.is_strict)
+		i = lvs_port_search(pool, true, pool->oldest, lvs_share_first(pool, share), lvs_share_end(pool, share));
+	else
+		i = lvs_port_search(pool, true, pool->oldest, 0, LVS_PORTS);
 	if (i < LVS_PORTS)
 		pool->oldest = (u16)(i + 1);
 	spin_unlock(&pool->lock);

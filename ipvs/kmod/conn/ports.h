@@ -26,6 +26,7 @@
 #include "lib/conn_hash.h"
 
 enum {
+	LVS_LOW_PORT_FIRST = 512,
 	LVS_PORT_FIRST = 1024,
 	LVS_PORTS = 65536 - LVS_PORT_FIRST,
 	LVS_PORT_WORDS = LVS_PORTS / BITS_PER_LONG,
@@ -68,7 +69,7 @@ struct lvs_port_pool *lvs_port_pool_get(struct lvs_conn_table *t, const struct l
 /* Frees the unused pools, or with @all every pool.  May sleep. */
 void lvs_port_pools_sweep(struct lvs_conn_table *t, u32 now, bool all);
 
-/* Takes a free port of @share.  If there is none, TCP takes any. */
+/* Takes a free port of @share.  If there is none, TCP takes any, unless the share is strict. */
 u16 lvs_port_take(struct lvs_port_pool *pool, union lvs_port_share share);
 bool lvs_port_take_if_free(struct lvs_port_pool *pool, u16 port);
 /* Takes this port, even if it rests.  False: it is taken. */
@@ -85,10 +86,12 @@ void lvs_port_end_rest(struct lvs_port_pool *pool, u16 port);
 /* @port is taken. */
 void lvs_port_set_spare(struct lvs_port_pool *pool, u16 port, bool is_spare);
 /* The spare ports in turn, beginning with the one that was taken first. */
-u16 lvs_port_next_spare(struct lvs_port_pool *pool);
+u16 lvs_port_next_spare(struct lvs_port_pool *pool, union lvs_port_share share);
 /* Any port of @share, taken or not. */
 u16 lvs_port_random(const struct lvs_port_pool *pool, union lvs_port_share share);
 bool lvs_port_is_in_share(const struct lvs_port_pool *pool, u16 port, union lvs_port_share share);
+/* The rank of the director whose share has @port. */
+u32 lvs_port_owner(u16 port, union lvs_port_share share);
 
 /* UDP: adds @by, 1 or -1, to the ports of @client, which is a keyed hash. */
 void lvs_port_charge(struct lvs_port_pool *pool, u32 client, int by);

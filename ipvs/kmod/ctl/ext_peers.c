@@ -35,9 +35,17 @@ static int lvs_peers_parse(struct genl_info *info, struct lvs_peers_cfg *cfg)
 	cfg->has_key = key;
 	if (key)
 		memcpy(cfg->key, nla_data(key), LVS_PEERS_KEY);
+	if (info->attrs[LVSD_IPVS_ATTR_SHARES] && info->attrs[LVSD_IPVS_ATTR_OWN_RANK]) {
+		cfg->shares = (u8)nla_get_u32(info->attrs[LVSD_IPVS_ATTR_SHARES]);
+		cfg->own_rank = (u8)nla_get_u32(info->attrs[LVSD_IPVS_ATTR_OWN_RANK]);
+		if (cfg->own_rank >= cfg->shares)
+			return -EINVAL;
+	}
 	nlmsg_for_each_attr(a, info->nlhdr, GENL_HDRLEN, left) {
 		union nf_inet_addr addr = {};
 
+		if (nla_type(a) == LVSD_IPVS_ATTR_PEER_RANK && cfg->n)
+			cfg->of[cfg->n - 1].rank = (u8)nla_get_u32(a);
 		if (nla_type(a) != LVSD_IPVS_ATTR_PEER_ADDRESS)
 			continue;
 		if (cfg->n == LVS_PEERS_MAX)
@@ -45,7 +53,7 @@ static int lvs_peers_parse(struct genl_info *info, struct lvs_peers_cfg *cfg)
 		if (!lvs_peers_parse_addr(a, cfg->af, &addr) || nf_inet_addr_cmp(&addr, &cfg->own) ||
 		    lvs_peers_cfg_has(cfg, &addr))
 			return -EINVAL;
-		cfg->of[cfg->n++].addr = addr;
+		cfg->of[cfg->n++] = (struct lvs_peer_state){ .addr = addr, .rank = LVS_NO_RANK };
 	}
 	return 0;
 }

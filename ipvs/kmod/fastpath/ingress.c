@@ -9,6 +9,7 @@
 #include "fastpath/xmit.h"
 #include "packet/fullnat.h"
 #include "packet/mangle.h"
+#include "packet/relay.h"
 #include "packet/tunnel.h"
 #include "table/stats.h"
 
@@ -209,6 +210,8 @@ static __always_inline unsigned int lvs_fast_try(struct lvs_fast *f, struct sk_b
 	else if (fwd == IP_VS_CONN_F_TUNNEL)
 		dst = lvs_fast_to_server(net, skb, dest, cp->daf, true);
 	is_steady = !(flags & (reply ? looks | LVS_CONN_UNANSWERED : looks)) && lvs_fast_is_steady(skb, p, tcp, cp);
+	if (reply && p->proto == IPPROTO_UDP && lvs_relay_is_doubtful(cp, flags))
+		is_steady = false;
 	if (unlikely(!dst) || (!is_steady && !begun && !lvs_fast_may_change(way, p->proto, tcp, flags, reply)))
 		return NF_ACCEPT;
 

@@ -14,7 +14,9 @@ enum { LVS_REPLY_PORTS = 4096 };
 /* Full NAT: directors divide the ports into equal shares, and each uses its own share first. */
 union lvs_port_share {
 	struct {
-		u16 rank, others;	/* 0 to @others; the number of other directors */
+		u16 rank;		/* 0 to @others */
+		u8 others;		/* the number of other directors */
+		bool is_strict;		/* they are all active, so TCP stays within its share, too */
 	};
 	u32 all;
 };

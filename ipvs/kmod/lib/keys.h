@@ -61,10 +61,11 @@ struct lvs_sync_cfg {
 	u8 ttl;
 };
 
-enum { LVS_PEERS_MAX = 16, LVS_PEERS_KEY = 16 };
+enum { LVS_PEERS_MAX = 16, LVS_PEERS_KEY = 16, LVS_SHARES_MAX = 32, LVS_NO_RANK = 255 };
 
 struct lvs_peer_state {
 	union nf_inet_addr addr;	/* unused bytes zero */
+	u8 rank;			/* or LVS_NO_RANK; not in a dump */
 	/* Only a dump fills in the rest. */
 	bool is_up, is_whole;
 	u32 there, here;		/* connections in use in the peer's last sweep; how many have a server here */
@@ -76,6 +77,7 @@ struct lvs_peers_cfg {
 	u16 af;				/* 0: there is no unicast */
 	bool multicast;			/* multicast stays on as well */
 	bool has_key;
+	u8 shares, own_rank;		/* for the source ports; 0 shares: they follow from the addresses */
 	u8 key[LVS_PEERS_KEY];		/* all zeros without a key, and in a dump */
 	union nf_inet_addr own;
 	u32 n;

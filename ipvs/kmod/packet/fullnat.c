@@ -13,6 +13,7 @@
 #include "packet/hooks.h"
 #include "packet/mangle.h"
 #include "packet/output.h"
+#include "packet/relay.h"
 #include "packet/retry.h"
 #include "packet/segment.h"
 #include "table/route.h"
@@ -55,7 +56,7 @@ static unsigned int lvs_fullnat_send(struct lvs_ctx *x, struct lvs_conn *cp, enu
 	if (unlikely(skb_cow_head(skb, LL_RESERVED_SPACE(dst->dev))))
 		return NF_DROP;
 	skb->ignore_df = 1;
-	if (x->hook == NF_INET_LOCAL_IN && x->ns->fast && x->pkt.flags & LVS_PKT_PORTS)
+	if (x->hook == NF_INET_LOCAL_IN && x->ns->fast && x->pkt.flags & LVS_PKT_PORTS && !x->relays)
 		lvs_fast_passed(x, cp, dir, dst);
 	return lvs_send(x, dst);
 }
@@ -126,7 +127,7 @@ static void lvs_fullnat_end_foreign(const struct lvs_ctx *x, struct lvs_conn *cp
 }
 
 /* False: drop the segment. */
-static noinline bool lvs_fullnat_gate_reply(const struct lvs_ctx *x, struct lvs_conn *cp)
+static noinline bool lvs_fullnat_gate_reply(struct lvs_ctx *x, struct lvs_conn *cp)
 {
 	enum lvs_gate_reply what;
 	struct lvs_segment s;
@@ -141,6 +142,8 @@ static noinline bool lvs_fullnat_gate_reply(const struct lvs_ctx *x, struct lvs_
 		lvs_fullnat_end_foreign(x, cp, &s);
 	else if (what == LVS_GATE_TICKLE)
 		lvs_fullnat_tickle(cp);
+	if (what != LVS_GATE_PASS && lvs_dest_is_all_active(cp->dest))
+		lvs_relay_gated(x, cp);
 	return what == LVS_GATE_PASS;
 }
 
@@ -262,8 +265,11 @@ static noinline bool lvs_fullnat_allow_fragments(const struct lvs_ctx *x)
 
 unsigned int lvs_fullnat_reply_by(struct lvs_ctx *x, struct lvs_conn *cp, struct dst_entry *dst)
 {
-	u32 flags = READ_ONCE(cp->flags);
+	u32 flags;
 
+	if (lvs_dest_is_all_active(cp->dest) && lvs_relay_reply(x, cp))
+		return NF_DROP;
+	flags = READ_ONCE(cp->flags);
 	if (flags & LVS_CONN_GATED && !lvs_fullnat_gate_reply(x, cp))
 		return NF_DROP;
 	if (lvs_fullnat_is_narrow(cp, dst) && !lvs_fullnat_allow_fragments(x))

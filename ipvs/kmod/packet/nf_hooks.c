@@ -23,10 +23,12 @@
 #include "packet/new_conn.h"
 #include "packet/nf_hooks.h"
 #include "packet/output.h"
+#include "packet/relay.h"
 #include "packet/retry.h"
 #include "packet/source.h"
 #include "packet/xmit.h"
 #include "table/dest.h"
+#include "table/route.h"
 #include "table/stats.h"
 
 static __always_inline bool lvs_skip(const struct sk_buff *skb, unsigned int hook)
@@ -267,6 +269,8 @@ static unsigned int lvs_in_or_reply(struct lvs_ctx *x)
 				       p->daddr.ip6, p->dport);
 		if (cp)
 			return lvs_reply(x, cp);
+		if (unlikely(READ_ONCE(x->ns->conns.share.is_strict)) && lvs_relay_unknown(x))
+			return NF_DROP;
 	}
 	if (lvs_more_is_known(x->ns) && lvs_is_expected(x, &verdict))
 		return verdict;
@@ -396,6 +400,7 @@ static __always_inline unsigned int lvs_hook(void *priv, struct sk_buff *skb,
 	x.begun = false;
 	x.fast = false;
 	x.moved = false;
+	x.relays = 0;
 	if (likely(in_softirq()))
 		return lvs_packet(&x, af);
 	/* Locally generated packets arrive in process context.  So do packets that NFQUEUE
@@ -414,6 +419,22 @@ static unsigned int lvs_hook4(void *priv, struct sk_buff *skb, const struct nf_h
 static unsigned int lvs_hook6(void *priv, struct sk_buff *skb, const struct nf_hook_state *state)
 {
 	return lvs_hook(priv, skb, state, AF_INET6);
+}
+
+unsigned int lvs_hook_relayed(struct lvs_netns *ns, struct sk_buff *skb, u8 af, u8 relays)
+{
+	struct lvs_ctx x = { .ns = ns, .skb = skb, .hook = NF_INET_LOCAL_IN, .relays = relays };
+
+	if (!lvs_parse_usual(skb, 0, af, &x.pkt))
+		return NF_DROP;
+	skb_set_transport_header(skb, (int)x.pkt.l4);
+	/* An ICMP error about the packet needs its route. */
+	skb_dst_set(skb, lvs_route_to(ns->net, af, &x.pkt.daddr, NULL));
+	if (skb_dst(skb) && lvs_relay_kind_of(&x) != LVS_RELAY_NONE)
+		return lvs_in_or_reply(&x);
+	/* This director may not have the server yet. */
+	ns->sync_ops->relay_onward(&x);
+	return NF_DROP;
 }
 
 static const struct nf_hook_ops lvs_hook_ops[LVS_FAMILIES][LVS_HOOKS] = {

@@ -359,6 +359,8 @@ static enum lvs_sender lvs_sender(const struct lvs_ctx *x, const struct lvs_conn
 	union nf_inet_addr client = {};
 	enum lvs_hop hop;
 
+	if (x->relays)
+		return LVS_FROM_SHARED_PATH;
 	if (lvs_is_from_here(x))
 		return dst && lvs_dst_is_local(dst, s->af) ? LVS_FROM_SERVER : LVS_FROM_PATH;
 	hop = dst ? lvs_hop_of(x->skb, dst, s->af, &s->addr) : LVS_HOP_OTHER;

@@ -108,17 +108,18 @@ static void lvs_source_evict(struct lvs_netns *ns, const struct lvs_port_pool *p
 /* After a failover, idle connections may be unconfirmed.  So they give way last: if they fill the pool, a random port finds one. */
 static noinline bool lvs_source_reclaim_tcp(struct lvs_conn *cp, struct lvs_port_pool *pool)
 {
+	union lvs_port_share share = lvs_port_share(&cp->ns->conns), all = {};
 	u32 tries;
 	u16 port;
 
 	for (tries = 0; tries < 2 * LVS_SOURCE_TRIES; tries++) {
-		port = tries < LVS_SOURCE_TRIES ? lvs_port_next_spare(pool) : (u16)(LVS_PORT_FIRST + lvs_random_below(pool->size));
+		port = tries < LVS_SOURCE_TRIES ? lvs_port_next_spare(pool, share) : lvs_port_random(pool, share.is_strict ? share : all);
 		if (!port) {
 			tries = LVS_SOURCE_TRIES - 1;
 			continue;
 		}
 		lvs_source_evict(cp->ns, pool, port);
-		if (lvs_port_claim(pool, port, lvs_port_share(&cp->ns->conns)) && lvs_source_use(cp, pool, port))
+		if (lvs_port_claim(pool, port, share) && lvs_source_use(cp, pool, port))
 			return true;
 	}
 	return false;

@@ -5,6 +5,7 @@
 
 #include "sync/conn_record.h"
 #include "sync/master.h"
+#include "sync/peer_relay.h"
 #include "sync/peer_send.h"
 #include "sync/socket.h"
 #include "sync/sync.h"
@@ -162,6 +163,8 @@ const struct lvs_sync_ops lvs_master_ops = {
 	.template_used = lvs_sync_template_used,
 	.seqadj_changed = lvs_sync_seqadj_changed,
 	.gate_moved = lvs_sync_gate_moved,
+	.relay_to = lvs_peers_relay_to,
+	.relay_onward = lvs_peers_relay_onward,
 };
 
 /* ----------------------------------------------------------------- sending -- */

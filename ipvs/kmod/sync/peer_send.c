@@ -78,16 +78,33 @@ static void lvs_send6(const struct lvs_peers *g, struct sk_buff *skb, const stru
 	kfree_skb(skb);
 }
 
+struct sk_buff *lvs_peers_alloc(u32 len)
+{
+	enum { ROOM = LL_MAX_HEADER + sizeof(struct ipv6hdr) + sizeof(struct udphdr) };
+	struct sk_buff *skb = alloc_skb(ROOM + len, GFP_ATOMIC | __GFP_NOWARN);
+
+	if (skb)
+		skb_reserve(skb, ROOM);
+	return skb;
+}
+
+void lvs_peers_output(const struct lvs_peers *g, struct sk_buff *skb, const union nf_inet_addr *to)
+{
+	lvs_send_udp(skb);
+	if (g->af == AF_INET)
+		lvs_send4(g, skb, to->ip);
+	else
+		lvs_send6(g, skb, &to->in6);
+}
+
 /* A datagram that cannot be built or sent is treated like packet loss. */
 static void lvs_send_queue(struct sk_buff_head *out, const struct lvs_peer *peer, const __le64 *head,
 			   const struct lvs_sync_batch *p)
 {
-	enum { ROOM = LL_MAX_HEADER + sizeof(struct ipv6hdr) + sizeof(struct udphdr) };
-	struct sk_buff *skb = alloc_skb(ROOM + LVS_SYNC_BATCH_HEAD + (p ? p->len : 0), GFP_ATOMIC | __GFP_NOWARN);
+	struct sk_buff *skb = lvs_peers_alloc(LVS_SYNC_BATCH_HEAD + (p ? p->len : 0));
 
 	if (!skb)
 		return;
-	skb_reserve(skb, ROOM);
 	skb_put_data(skb, head, LVS_SYNC_BATCH_HEAD);
 	if (p)
 		skb_put_data(skb, p->body, p->len);
@@ -104,11 +121,7 @@ static void lvs_send_all(const struct lvs_peers *g, struct sk_buff_head *out)
 	while ((skb = __skb_dequeue(out))) {
 		memcpy(&to, skb->cb, sizeof(to));
 		memset(skb->cb, 0, sizeof(to));
-		lvs_send_udp(skb);
-		if (g->af == AF_INET)
-			lvs_send4(g, skb, to.ip);
-		else
-			lvs_send6(g, skb, &to.in6);
+		lvs_peers_output(g, skb, &to);
 	}
 	rcu_read_unlock();
 }

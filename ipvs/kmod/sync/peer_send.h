@@ -5,6 +5,10 @@
 
 #include "sync/sync.h"
 
+/* An empty datagram with room for @len octets, or NULL. */
+struct sk_buff *lvs_peers_alloc(u32 len);
+/* [packet] Sends it, and takes it over. */
+void lvs_peers_output(const struct lvs_peers *g, struct sk_buff *skb, const union nf_inet_addr *to);
 /* [packet] @is_new: the peers need this record for the next packet, as after the handshake. */
 void lvs_peers_send(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new);
 void lvs_peers_send_opening(struct lvs_peers *g, const struct lvs_conn *cp);

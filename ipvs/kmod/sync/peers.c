@@ -4,6 +4,7 @@
 #include <linux/net.h>
 #include <net/sock.h>
 
+#include "sync/peer_relay.h"
 #include "sync/peer_send.h"
 #include "sync/peers.h"
 #include "sync/receive.h"
@@ -67,7 +68,8 @@ static bool lvs_peers_receive(struct lvs_peers *g)
 {
 	struct sockaddr_storage from = {};
 	struct msghdr msg = { .msg_name = &from };
-	struct kvec vec = { .iov_len = LVS_SYNC_BATCH_HEAD + LVS_SYNC_BATCH_BODY };
+	enum { BATCH = LVS_SYNC_BATCH_HEAD + LVS_SYNC_BATCH_BODY };
+	struct kvec vec[2] = { { .iov_len = BATCH } };
 	enum lvs_stream_got got = LVS_STREAM_FORGED;
 	union nf_inet_addr source;
 	struct lvs_sync_batch *p;
@@ -80,10 +82,19 @@ static bool lvs_peers_receive(struct lvs_peers *g)
 	p = lvs_sync_batch_new(0);
 	if (!p)
 		return false;
-	vec.iov_base = p->head;
-	len = kernel_recvmsg(g->sock, &msg, &vec, 1, vec.iov_len, MSG_DONTWAIT | MSG_TRUNC);
+	vec[0].iov_base = (u8 *)p + offsetof(struct lvs_sync_batch, head);
+	/* Only a relayed packet can be longer than a batch. */
+	if (g->datagram)
+		vec[1] = (struct kvec){ g->datagram + BATCH, LVS_RELAY_LONGEST - BATCH };
+	len = kernel_recvmsg(g->sock, &msg, vec, ARRAY_SIZE(vec), BATCH + vec[1].iov_len, MSG_DONTWAIT | MSG_TRUNC);
 	lvs_sync_source(&from, &source);
 	peer = lvs_peer_find(g, &source);
+	if (len > 0 && peer && g->datagram && *(u8 *)p->head == LVS_RELAY_VERSION) {
+		memcpy(g->datagram, vec[0].iov_base, min_t(u32, len, BATCH));
+		lvs_sync_batch_put(p);
+		lvs_peers_count(&g->ns->synced, lvs_peers_relay_receive(g, peer, g->datagram, (u32)len));
+		return true;
+	}
 	if (len >= 0 && peer)
 		got = lvs_stream_check(&peer->stream.keys, p, (u32)len);
 	if (got == LVS_STREAM_GOOD) {
@@ -156,6 +167,7 @@ static void lvs_peers_close(struct lvs_peers *g)
 		lvs_stream_end(&g->of[i]->stream);
 		lvs_peer_free(g->of[i]);
 	}
+	kvfree(g->datagram);
 	kfree_sensitive(g);
 }
 
@@ -228,6 +240,7 @@ static struct lvs_peer *lvs_peer_new(const struct lvs_peers_cfg *cfg, const unio
 	if (!peer)
 		return NULL;
 	peer->addr = *addr;
+	peer->rank = LVS_NO_RANK;
 	get_random_bytes(&dice, sizeof(dice));
 	lvs_stream_keys(&keys, cfg->has_key ? cfg->key : NULL, &cfg->own, addr);
 	lvs_stream_init(&peer->stream, &keys, &dice, lvs_peers_now(get_jiffies_64()));
@@ -238,9 +251,11 @@ static struct lvs_peer *lvs_peer_new(const struct lvs_peers_cfg *cfg, const unio
 /* The order of their addresses gives the directors different shares of the ports, without any message. */
 static union lvs_port_share lvs_peers_share(const struct lvs_peers_cfg *cfg)
 {
-	union lvs_port_share share = { .others = (u16)cfg->n };
+	union lvs_port_share share = { .others = (u8)cfg->n };
 	u32 i;
 
+	if (cfg->shares)
+		return (union lvs_port_share){ .rank = cfg->own_rank, .others = cfg->shares - 1, .is_strict = true };
 	for (i = 0; i < cfg->n; i++)
 		share.rank += memcmp(&cfg->of[i].addr, &cfg->own, sizeof(cfg->own)) < 0;
 	return share;
@@ -252,6 +267,10 @@ static int lvs_peers_change(struct lvs_peers *g, const struct lvs_peers_cfg *cfg
 	struct lvs_peer *next[LVS_PEERS_MAX], *gone[LVS_PEERS_MAX];
 	u32 n, n_gone = 0, i;
 
+	if (cfg->shares && !g->datagram)
+		g->datagram = kvmalloc(LVS_RELAY_LONGEST, GFP_KERNEL_ACCOUNT);
+	if (cfg->shares && !g->datagram)
+		return -ENOMEM;
 	for (n = 0; n < cfg->n; n++) {
 		next[n] = lvs_peer_find(g, &cfg->of[n].addr) ?: lvs_peer_new(cfg, &cfg->of[n].addr);
 		if (next[n])
@@ -269,8 +288,12 @@ static int lvs_peers_change(struct lvs_peers *g, const struct lvs_peers_cfg *cfg
 		gone[n_gone++] = g->of[i];
 	}
 	/* A peer that has gone silent may be a second master, so only a new peer changes the shares. */
-	if (n > g->n - n_gone)
+	if (n > g->n - n_gone || cfg->shares || lvs_port_share(&g->ns->conns).is_strict)
 		WRITE_ONCE(g->ns->conns.share.all, lvs_peers_share(cfg).all);
+	/* A daemon that has just restarted does not know the ranks yet. */
+	for (i = 0; i < n; i++)
+		if (cfg->of[i].rank != LVS_NO_RANK)
+			next[i]->rank = cfg->of[i].rank;
 	memcpy(g->of, next, n * sizeof(*next));
 	WRITE_ONCE(g->n, n);
 	WRITE_ONCE(g->multicast, cfg->multicast);

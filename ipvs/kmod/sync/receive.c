@@ -18,6 +18,7 @@
 #include "helper/pe_key.h"
 #include "late/late.h"
 #include "packet/fullnat.h"
+#include "packet/relay.h"
 #include "packet/source.h"
 #include "sync/receive.h"
 #include "sync/socket.h"
@@ -316,6 +317,9 @@ static bool lvs_rx_takes_port(const struct lvs_sync_rx *h, const struct lvs_sync
 		return false;
 	if (flags & LVS_CONN_UNCONFIRMED || (h->is_authentic && lvs_conn_port_is_spare(other)))
 		return true;
+	/* Active directors all have the address, but a copy must follow the owner of the port. */
+	if (h->is_authentic && lvs_dest_is_all_active(other->dest) && lvs_relay_is_copy(other))
+		return true;
 	return !lvs_rx_is_forwarded(other);
 }
 
@@ -374,8 +378,16 @@ static noinline bool lvs_rx_has_source(const struct lvs_conn *cp, const struct l
 /* Another director forwards @cp, so the gate must check the ends again when @cp comes here. */
 static noinline void lvs_rx_update_gate(struct lvs_conn *cp, const struct lvs_sync_record *r)
 {
-	if (READ_ONCE(lvs_conn_gate(cp)->stage) == LVS_GATE_OPEN && lvs_fullnat_is_here(cp))
+	struct lvs_gate *gate = lvs_conn_gate(cp);
+
+	if (READ_ONCE(gate->stage) == LVS_GATE_OPEN && lvs_fullnat_is_here(cp)) {
+		/* The replies pass another active director.  Our own records must not have an older number. */
+		if (lvs_dest_is_all_active(cp->dest) && (s32)(r->source.seq - READ_ONCE(gate->seq)) > 0) {
+			lvs_conn_set_header_due(cp, false);
+			WRITE_ONCE(gate->seq, r->source.seq);
+		}
 		return;
+	}
 	lvs_conn_shut_gate(cp, r->source.seq, r->state);
 	lvs_conn_set_header_due(cp, r->source.is_due);
 }

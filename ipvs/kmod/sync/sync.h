@@ -77,6 +77,7 @@ struct lvs_sync {
 
 struct lvs_peer {
 	union nf_inet_addr addr;
+	u8 rank;			/* its share of the ports, or LVS_NO_RANK */
 	struct lvs_htable_cursor at;	/* position of our sweep */
 	u32 there, here;		/* counts from the peer's sweep; see struct lvs_peer_state */
 	struct lvs_stream stream;
@@ -87,6 +88,8 @@ struct lvs_peers {
 	struct lvs_sync_batch *filling;	/* or NULL */
 	unsigned long hurry_since;	/* jiffies */
 	u32 begun, opened;		/* connections and SYNs since @hurry_since */
+	unsigned long onward_since;	/* jiffies */
+	u32 onward;			/* packets relayed onward since then */
 	bool is_busy;			/* the previous interval had many connections */
 	bool multicast, closing;
 	u32 n;
@@ -100,6 +103,7 @@ struct lvs_peers {
 	struct lvs_stream_keys keys;	/* to seal batches */
 	struct socket *sock;		/* NULL: it could not be bound, and there are no peers */
 	struct mutex busy;		/* held by the work item; nests inside ns->sync_lock */
+	u8 *datagram;			/* LVS_RELAY_LONGEST octets for the work item; NULL: it never had SHARES */
 	struct timer_list timer;
 	struct work_struct work;
 };

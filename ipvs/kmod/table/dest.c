@@ -96,8 +96,23 @@ static bool lvs_dest_has_engine(const struct lvs_dest *d)
 	return svc && rcu_access_pointer(svc->pe);
 }
 
+/* Without @source: has @dest plain NAT?  Else: do active directors share this source address of it? */
+static bool lvs_dest_answers_to(const struct lvs_dest *dest, const __be32 *source)
+{
+	const struct lvs_sources *s;
+	u32 size = lvs_addr_size(dest->server.af), at;
+
+	if (!source)
+		return !rcu_access_pointer(dest->sources);
+	s = rcu_dereference(dest->sources);
+	for (at = 0; s && at < s->size; at += size)
+		if (!memcmp(s->words + at / sizeof(__be32), source, size))
+			return lvs_dest_is_all_active(dest);
+	return false;
+}
+
 static struct lvs_dest *lvs_real_find(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr,
-				      __be16 port, bool engine)
+				      __be16 port, bool engine, const __be32 *source)
 {
 	u32 hash = lvs_real_hash(ns, af, proto, addr, port);
 	size_t len = af == AF_INET ? sizeof(__be32) : sizeof(struct in6_addr);
@@ -108,7 +123,7 @@ static struct lvs_dest *lvs_real_find(struct lvs_netns *ns, u16 af, u8 proto, co
 		struct lvs_dest *d = container_of(n, struct lvs_dest, real);
 
 		if (d->server.af == af && d->server.port == port && d->proto == proto &&
-		    !memcmp(&d->server.addr, addr, len) &&
+		    !memcmp(&d->server.addr, addr, len) && lvs_dest_answers_to(d, source) &&
 		    (!engine || lvs_dest_has_engine(d)))
 			return d;
 	}
@@ -117,13 +132,19 @@ static struct lvs_dest *lvs_real_find(struct lvs_netns *ns, u16 af, u8 proto, co
 
 bool lvs_real_exists(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr, __be16 port)
 {
-	return lvs_real_find(ns, af, proto, addr, port, false);
+	return lvs_real_find(ns, af, proto, addr, port, false, NULL);
 }
 
 struct lvs_dest *lvs_real_find_with_pe(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr,
 				       __be16 port)
 {
-	return lvs_real_find(ns, af, proto, addr, port, true);
+	return lvs_real_find(ns, af, proto, addr, port, true, NULL);
+}
+
+bool lvs_real_answers_all_active(struct lvs_netns *ns, const struct lvs_pkt *p)
+{
+	return lvs_real_find(ns, p->af, p->proto, p->saddr.ip6, p->sport, false, p->daddr.ip6) ||
+	       lvs_real_find(ns, p->af, p->proto, p->saddr.ip6, 0, false, p->daddr.ip6);
 }
 
 /* Only servers behind NAT send their replies through the director. */
@@ -352,7 +373,7 @@ static void lvs_dest_fill(struct lvs_dest *dest, const struct lvs_dest_cfg *cfg)
 	WRITE_ONCE(dest->u_threshold, cfg->u_threshold);
 	WRITE_ONCE(dest->l_threshold, cfg->l_threshold);
 	lvs_dest_threshold(dest);
-	lvs_real_set(dest, (fwd & IP_VS_CONN_F_FWD_MASK) == IP_VS_CONN_F_MASQ && !cfg->sources_size);
+	lvs_real_set(dest, (fwd & IP_VS_CONN_F_FWD_MASK) == IP_VS_CONN_F_MASQ);
 	lvs_dest_forget_route(dest);
 }
 

@@ -3,6 +3,7 @@
 #ifndef LVS_TABLE_DEST_H
 #define LVS_TABLE_DEST_H
 
+#include "lib/parse.h"
 #include "table/objects.h"
 
 /* [rcu] */
@@ -45,6 +46,8 @@ void lvs_trash_flush(struct lvs_netns *ns);	/* when no connection is left */
 
 /* [rcu] Is (addr, port) a NAT'ed server of ours? */
 bool lvs_real_exists(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr, __be16 port);
+/* [packet] Does @p go from a server with lvs_dest_is_all_active() to one of its source addresses? */
+bool lvs_real_answers_all_active(struct lvs_netns *ns, const struct lvs_pkt *p);
 /* [rcu] Like lvs_real_exists(), but returns the server, and only if its service has a persistence engine. */
 struct lvs_dest *lvs_real_find_with_pe(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr,
 				       __be16 port);

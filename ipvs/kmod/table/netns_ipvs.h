@@ -117,8 +117,9 @@ struct lvs_pressure {
 enum lvs_sync_role { LVS_SYNC_BACKUP, LVS_SYNC_MASTER, LVS_SYNC_ROLES };
 
 struct lvs_conn;
+struct lvs_ctx;
 
-/* [packet] The lower layers report to synchronisation only through these, and only while lvs_sync_is_master(). */
+/* [packet] The lower layers reach synchronisation only through these.  They report only while lvs_sync_is_master(). */
 struct lvs_sync_ops {
 	/* The state of @cp has changed. */
 	void (*changed)(struct lvs_conn *cp, u8 old, u8 state);
@@ -129,6 +130,10 @@ struct lvs_sync_ops {
 	void (*seqadj_changed)(struct lvs_conn *cp);
 	/* The gate of full NAT has another number. */
 	void (*gate_moved)(struct lvs_conn *cp);
+	/* Sends a copy of the packet to the peer with this share of the ports.  False: there is no session with it. */
+	bool (*relay_to)(struct lvs_ctx *x, u32 rank);
+	/* The same for the next peer in turn.  False: all directors have had the packet. */
+	bool (*relay_onward)(struct lvs_ctx *x);
 };
 
 /* Counters of the synchronisation daemons, since the namespace began. */

@@ -110,6 +110,18 @@ static __always_inline u32 lvs_state_timeout(const struct lvs_netns *ns, const s
 	return READ_ONCE(ns->timeout[lvs_proto_row(proto)][state]);
 }
 
+/* @svc may be NULL. */
+static inline bool lvs_service_is_all_active(const struct lvs_service *svc)
+{
+	return svc && READ_ONCE(svc->flags) & LVSD_IPVS_SVC_F_ALL_ACTIVE;
+}
+
+/* [packet] Do the peers forward the connections of @dest, too?  See packet/relay.h. */
+static __always_inline bool lvs_dest_is_all_active(const struct lvs_dest *dest)
+{
+	return unlikely(READ_ONCE(dest->ns->conns.share.is_strict)) && lvs_service_is_all_active(rcu_dereference(dest->svc));
+}
+
 /* Do retries apply to @svc?  @svc is NULL for a removed server. */
 static inline bool lvs_retries(const struct lvs_netns *ns, const struct lvs_service *svc)
 {

@@ -154,7 +154,9 @@
  * A change applies to new connections only.  EINVAL: another method, an address that is not unicast, or a service of
  * another protocol than TCP and, without PROXY, UDP.  /proc/net/ip_vs_conn_fullnat lists the connections with their
  * source.  With SET_PEERS, each director takes its ports from a share of its own; the shares follow from the set of
- * addresses, so a peer should stay in that set while it is unreachable.
+ * addresses, so a peer should stay in that set while it is unreachable.  Or SET_PEERS names them: SHARES is their
+ * number, up to 32, and OWN_RANK is below it.  A PEER_RANK belongs to the PEER_ADDRESS before it.  Then no director takes
+ * a port of another.
  *
  * Idle timeout.  A server of any method may have DEST_ATTR_IDLE_TIMEOUT in its nest, from 1 to 2,000,000 (else EINVAL).
  * It replaces the namespace's timeout for UDP flows and for established connections, from their next packet on.
@@ -262,6 +264,9 @@ enum lvsd_ipvs_attr {
 	LVSD_IPVS_ATTR_FIREWALL_FLAGS,	/* u32, enum lvsd_ipvs_firewall */
 	LVSD_IPVS_ATTR_PERMIT,		/* struct lvsd_ipvs_permit */
 	LVSD_IPVS_ATTR_FAST_CAUSE,	/* u32, enum lvsd_ipvs_cause; of GET_FAST */
+	LVSD_IPVS_ATTR_SHARES,		/* u32; these three in SET_PEERS */
+	LVSD_IPVS_ATTR_OWN_RANK,	/* u32 */
+	LVSD_IPVS_ATTR_PEER_RANK,	/* u32 */
 	LVSD_IPVS_ATTR_END,
 };
 
@@ -319,6 +324,8 @@ struct lvsd_ipvs_permit {		/* the connections that it covers */
  * without NAT is synchronised only after it has lasted a second.  This has no effect without
  * net.ipv4.vs.sloppy_tcp. */
 #define LVSD_IPVS_SVC_F_SYNC_LASTING 0x20000000
+/* Full NAT: all peers have the virtual and the source addresses, and relay packets to each other.  It needs SHARES. */
+#define LVSD_IPVS_SVC_F_ALL_ACTIVE 0x40000000
 
 /* Further attributes in the nest of a server, behind IPVS_DEST_ATTR_*; the kernel's own module ignores them. */
 enum lvsd_ipvs_dest_attr {

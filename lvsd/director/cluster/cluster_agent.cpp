@@ -160,9 +160,12 @@ void ClusterAgent::flush(Time now, bool has_rollout, Desired& desired, Effects& 
     update_staleness(now);
     ClusterSettings settings{.key = replica_.channel_key(), .link = replica_.link(), .removed = replica_.removed()};
     settings.link.clients = client_addresses_;
+    settings.shares_ports = shares_ports_;
     settings.is_applying = has_rollout || is_writing(now);
-    for (const auto& member : members_.value)
+    for (const auto& member : members_.value) {
+        settings.member_ids.insert(member.id);
         if (!member.address.is_link_local()) settings.members.push_back(member.address);
+    }
     if (!settings_.value.key.empty() && !settings.key.empty() && settings_.value.key != settings.key)
         out.emplace_back(Emit{events::daemon_event(ev::cluster, Level::notice, "the cluster has a new key"), now});
     settings_.set(std::move(settings));

@@ -17,6 +17,7 @@ public:
     ClusterAgent(Time now, Start& start, Files& files);
     void configure(Time now);  // `files` have changed
     void set_addresses(const model::Config& config);
+    void set_shares_ports(bool shares) { shares_ports_ = shares; }
 
     void on_event(Time now, const cluster::LinkEvent& event);
     void on_stored(Time now, const ClusterStored& stored);
@@ -94,6 +95,7 @@ private:
     Versioned<std::vector<cluster::MemberStatus>> members_;  // as the status shows them
     Versioned<ClusterSettings> settings_;
     std::shared_ptr<const cluster::ClientAddresses> client_addresses_;  // null until set_addresses()
+    bool shares_ports_ = false;
     cluster::History history_;
     cluster::Branches branches_;
     std::vector<cluster::Fork> reported_forks_;

@@ -81,6 +81,7 @@ void RunningConfig::resolve(Time now, model::Config config, bool is_reload) {
     former_addresses_.add_to(config, names_.known(), now, engine_, is_reload);
     config = with_addresses(std::move(config), names_.known(), &next.name_conflicts);
     next.full_nat = resolve_full_nat(config, host_.facts().full_nat, host_.facts().late.own_addresses);
+    cluster_.set_shares_ports(std::ranges::any_of(config.services, &model::VirtualService::shares_sources));
     if (!engine_.overrides().empty())
         orders_.before_configure(reloads() == 0 ? handoff_->services : engine_.known_services());
     engine_.configure(now, std::move(config), out_.changes());

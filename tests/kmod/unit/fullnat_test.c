@@ -64,7 +64,7 @@ static void test_a_port_comes_back_after_all_others(void)
 static void test_shares(u8 proto, u16 others)
 {
 	static u8 owner[U16_MAX + 1], seen[U16_MAX + 1];
-	union lvs_port_share share = { .others = others };
+	union lvs_port_share share = { .others = (u8)others };
 	u32 i;
 
 	memset(owner, 0, sizeof(owner));
@@ -85,6 +85,24 @@ static void test_shares(u8 proto, u16 others)
 	}
 }
 
+static void test_strict_shares(u8 others)
+{
+	union lvs_port_share share = { .others = others, .is_strict = true };
+	struct lvs_port_pool *pool = pool_of(IPPROTO_TCP, 0);
+	u16 port;
+
+	for (; share.rank <= others; share.rank++) {
+		WANT(!lvs_port_next_spare(pool, share));
+		while ((port = lvs_port_take(pool, share))) {
+			WANT(lvs_port_owner(port, share) == share.rank);
+			lvs_port_set_spare(pool, port, true);
+		}
+		WANT(lvs_port_is_in_share(pool, lvs_port_next_spare(pool, share), share));
+	}
+	WANT(pool->n_taken == LVS_PORTS);
+	lvs_port_pools_sweep(&table, 0, true);
+}
+
 static void test_a_full_pool(void)
 {
 	struct lvs_port_pool *pool = pool_of(IPPROTO_TCP, 0);
@@ -92,20 +110,20 @@ static void test_a_full_pool(void)
 
 	while ((port = lvs_port_take(pool, alone)))
 		last = port;
-	WANT(!lvs_port_next_spare(pool) && !lvs_port_claim(pool, second, alone));
+	WANT(!lvs_port_next_spare(pool, alone) && !lvs_port_claim(pool, second, alone));
 	lvs_port_set_spare(pool, last, true);
 	lvs_port_set_spare(pool, second, true);
 	lvs_steps = 0;
-	WANT(lvs_port_next_spare(pool) == second && lvs_port_next_spare(pool) == last && lvs_steps <= LVS_PORT_WORDS + 4);
+	WANT(lvs_port_next_spare(pool, alone) == second && lvs_port_next_spare(pool, alone) == last && lvs_steps <= LVS_PORT_WORDS + 4);
 	lvs_port_set_spare(pool, second, false);
-	WANT(lvs_port_next_spare(pool) == last);
+	WANT(lvs_port_next_spare(pool, alone) == last);
 
 	/* A port that was passed over costs no search, until the next sweep. */
 	lvs_port_release(pool, first, true);
 	lvs_steps = 0;
-	WANT(!lvs_port_take(pool, alone) && !lvs_steps && lvs_port_next_spare(pool) == first);
+	WANT(!lvs_port_take(pool, alone) && !lvs_steps && lvs_port_next_spare(pool, alone) == first);
 	lvs_port_pools_sweep(&table, 10 * LVS_POOL_IDLE, false);
-	WANT(lvs_port_take(pool, alone) == first && lvs_port_next_spare(pool) == last);
+	WANT(lvs_port_take(pool, alone) == first && lvs_port_next_spare(pool, alone) == last);
 	lvs_port_pools_sweep(&table, 0, true);
 }
 
@@ -405,6 +423,8 @@ int main(void)
 		test_shares(IPPROTO_TCP, others);
 		test_shares(IPPROTO_UDP, others);
 	}
+	test_strict_shares(3);
+	test_strict_shares(4);
 	test_a_full_pool();
 	test_the_life_of_a_pool();
 	lvs_htable_free(&table.pools);

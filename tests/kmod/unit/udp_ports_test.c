@@ -29,7 +29,7 @@ static u32 now = U32_MAX - 10 * HZ;
 
 static void begin(u16 peers)
 {
-	table.share = (union lvs_port_share){ .rank = peers, .others = peers };
+	table.share = (union lvs_port_share){ .rank = peers, .others = (u8)peers };
 	WANT(!lvs_htable_init(&table.pools, 3, 20) && !lvs_htable_init(&table.tab, 16, 16));
 	pool = lvs_port_pool_get(&table, &(struct lvs_port_key){ .af = AF_INET, .proto = IPPROTO_UDP }, now);
 }

@@ -19,10 +19,12 @@ pytestmark = pytest.mark.timeout(3000)
 # The variables that make each benchmark short; a benchmark without an entry fails the last test here.
 SHORT = {
     "active": {},
+    "active_fullnat": {},
     "active_moves": {},
     "checks": {"LVSD_BENCH_PARTS": "native", "LVSD_BENCH_SECONDS": "1"},
     "cluster": {},
     "control": {"LVSD_BENCH_SERVICES": "100", "LVSD_BENCH_SKIP": "vm"},
+    "dead_server": {},
     "failures": {},
     "fullnat": {"LVSD_BENCH_SCALE": "20"},
     "kernel": {"LVSD_BENCH_SCALE": "50"},

@@ -62,6 +62,23 @@ TEST_F(FullNatTest, TheSourceMovesWithTheService) {
     EXPECT_THAT(result_.source_nat.sources, testing::IsEmpty());
 }
 
+TEST_F(FullNatTest, ActiveDirectorsShareOnlyASourceThatNoneOfThemOwns) {
+    const auto shares = [this](std::string_view addresses, std::string_view source, bool is_synchronised) {
+        resolve(file(addresses, fmt::format("announce = 'any'\nsource_addresses = ['{}']\n[announce]\ntable = 112\n"
+                                            "[sync]\ninterface = 'eth1'\nconnections = {}",
+                                            source, is_synchronised)));
+        return config_.services[0].shares_sources;
+    };
+    EXPECT_TRUE(shares("", "203.0.113.1", true));
+    EXPECT_TRUE(result_.shown["web"].survives_failover);
+    EXPECT_FALSE(shares("", "203.0.113.1", false));
+    EXPECT_FALSE(result_.shown["web"].survives_failover);
+    EXPECT_FALSE(shares("", "10.0.0.2", true));
+    EXPECT_FALSE(shares(kVip, "192.0.2.10", true));
+    facts_.module = Module::stock;
+    EXPECT_FALSE(shares("", "203.0.113.1", true));
+}
+
 TEST_F(FullNatTest, AFixedSourceIsSaidInACluster) {
     const std::string other = "[virtual_router.in]\ninterface = 'eth1'\nvrid = 2\naddresses = ['10.0.0.1/24']\n";
     EXPECT_THAT(resolve(file(kVip, other)), testing::StartsWith("from 10.0.0.2; the source address is fixed"));

@@ -113,6 +113,11 @@ TEST(SyncPeers, WithAKeyOnlyAnotherDirectorOpensMulticast) {
     EXPECT_TRUE(six->multicast && six->peers.empty());
 }
 
+TEST(SyncPeers, AnAbsentMemberKeepsItsShareOfThePorts) {
+    EXPECT_EQ(port_shares(20, {{10, std::nullopt}, {30, kPeer}}), (PortShares{3, 1, {{kPeer, 2}}}));
+    EXPECT_EQ(port_shares(30, {{10, std::nullopt}, {20, kOwn}}), (PortShares{3, 2, {{kOwn, 1}}}));
+}
+
 TEST(SyncPeers, WithoutAKeyMulticastGoesOnUntilAllAnswer) {
     EXPECT_TRUE(plan_peers(kOwn, {.channel = RemoteDirectors::Channel::on, .is_complete = true}, {})->multicast);
     EXPECT_TRUE(plan_peers(kOwn, ours(""), running(false, false))->multicast);

@@ -70,6 +70,8 @@ void PeerChannel::follow(const ClusterSettings& cluster) {
 void PeerChannel::start(const ClusterSettings& cluster) {
     settings_.key = cluster.key;
     settings_.members = cluster.members;
+    shares_ports_ = cluster.shares_ports;
+    member_ids_ = cluster.member_ids;
     settings_.removed = cluster.removed;
     is_authenticated_ = !cluster.key.empty();
     sync_key_ = is_authenticated_ ? peers::derive_key(cluster.key, "connections").substr(0, ipvs::kPeerKeySize) : "";
@@ -144,6 +146,15 @@ ipvs::RemoteDirectors PeerChannel::others() const {
     out.key = sync_key_;
     out.is_complete &= now - started_ > kFirstAnswer;
     out.is_new = now - started_ <= kFirstAnswer + restart_lease_;
+    if (!shares_ports_) return out;
+    std::map<std::uint64_t, std::optional<IpAddress>> directors;
+    for (const auto member : member_ids_)
+        directors.emplace(member, std::nullopt);
+    for (const auto& member : members())
+        if (const auto& report = member.last_report;
+            member.state == state::PeerState::present || directors.contains(report.id))
+            directors[report.id] = report.unicast;
+    out.shares = ipvs::port_shares(id(), std::move(directors));
     return out;
 }
 

@@ -76,6 +76,8 @@ private:
     std::uint64_t digest_ = 0;
     peers::Driver driver_;
     bool is_authenticated_ = false;
+    bool shares_ports_ = false;
+    std::set<cluster::DirectorId> member_ids_;
 };
 
 }  // namespace lvs::director
