@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Drops cached routes and fast paths when their network device goes down or leaves the namespace.  Notes lost addresses. */
+/* Drops cached routes and ways when their network device goes away.  Notes lost addresses. */
 #include <linux/inetdevice.h>
 #include <linux/netdevice.h>
 #include <net/addrconf.h>
@@ -39,7 +39,7 @@ static int lvs_netdev_event(struct notifier_block *nb, unsigned long event, void
 
 	if (event == NETDEV_DOWN || event == NETDEV_UNREGISTER)
 		lvs_forget_device(lvs_netns(dev_net(dev)), dev);
-	if (event == NETDEV_DOWN || event == NETDEV_UNREGISTER || event == NETDEV_CHANGEUPPER)
+	if (event == NETDEV_UNREGISTER || event == NETDEV_CHANGEUPPER)
 		lvs_fast_device_event(lvs_netns(dev_net(dev)), dev);
 	return NOTIFY_DONE;
 }

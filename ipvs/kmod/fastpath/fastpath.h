@@ -62,6 +62,7 @@ struct lvs_fast {
 	struct lvs_way __rcu *ways[LVS_FAMILIES * 2 * LVS_WAYS];
 
 	atomic_t ways_made;
+	int swept;			/* @ways_made when @watch last ran */
 	struct lvs_firewall firewall;
 	u32 scanned;			/* lvs_hook_seq() when hooks were last looked at */
 	u32 settings;			/* lvs_fast_settings() when @watch last ran */

@@ -276,6 +276,7 @@ static void lvs_fast_watch(struct work_struct *work)
 {
 	struct lvs_fast *f = container_of(to_delayed_work(work), struct lvs_fast, watch);
 	bool is_asked = xchg(&f->watch_asked, 0);
+	int made = atomic_read(&f->ways_made);
 	u32 settings = lvs_fast_settings(f->ns);
 	bool anew = READ_ONCE(f->stopped) || settings != f->settings;
 
@@ -287,7 +288,9 @@ static void lvs_fast_watch(struct work_struct *work)
 	if (anew)
 		lvs_fast_changed(f);
 	lvs_fast_devices_update(f, anew);
-	lvs_ways_sweep(f);
+	if (anew || made != f->swept)
+		lvs_ways_sweep(f);
+	f->swept = made;
 	lvs_fast_post_update(f);
 	mutex_lock(&f->ns->lock);
 	if (is_asked || f->scanned != lvs_hook_seq(f->ns->net) || !__is_defined(LVS_HAVE_HOOK_SEQ))

@@ -18,7 +18,7 @@ void lvs_fast_scan_hooks(struct lvs_fast *f);
 
 /* When the namespace ends.  ns->fast may be freed a grace period later. */
 void lvs_fast_end(struct lvs_netns *ns);
-/* Under RTNL: @dev goes down, gets a master or leaves the namespace.  Removes its hook, and all ways. */
+/* Under RTNL: @dev gets a master or leaves the namespace.  Removes its hook, and all ways. */
 void lvs_fast_device_event(struct lvs_netns *ns, const struct net_device *dev);
 
 #endif

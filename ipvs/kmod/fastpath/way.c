@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* The table of ways.  It has no lock: whoever takes a way out of its slot frees it. */
+#include <net/ip.h>
 #include <net/ip6_route.h>
 
 #include "fastpath/hooks.h"

@@ -69,8 +69,8 @@ static __always_inline struct neighbour *lvs_neighbour(struct dst_entry *dst, co
 }
 
 /* The packet is already modified, so an error drops it, as in the slow path.  @cp may be NULL for a request. */
-static __always_inline __flatten unsigned int lvs_fast_send(struct sk_buff *skb, struct dst_entry *dst, u8 af,
-							    struct lvs_conn *cp, bool reply)
+static inline __flatten unsigned int lvs_fast_send(struct sk_buff *skb, struct dst_entry *dst, u8 af,
+						   struct lvs_conn *cp, bool reply)
 {
 	struct net_device *dev = dst->dev;
 	struct neighbour *n;
