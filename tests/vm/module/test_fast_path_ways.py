@@ -4,8 +4,8 @@ without it."""
 
 import itertools
 import os
-import random
 import re
+import socket
 import struct
 import subprocess
 import sys
@@ -229,17 +229,21 @@ def test_hundreds_of_next_hops():
         wait_for(lambda: site.slow_of(traffic) == 0, 60, "all take the fast path")
 
 
-# Each leaves the host as it was. Policy rules come in the second half, because the kernel never forgets that it had one.
-UNREST = [ELSEWHERE + "; {ip} route replace {clients} via {gateway}",
-          "{ip} route add blackhole {server}; {ip} route del blackhole {server}",
-          "{ip} route add local {server} dev lo; {ip} route del local {server} dev lo",
-          "{ip} route del local {vips} dev lo; {ip} route add local {vips} dev lo",
-          "ip neigh del {gateway} dev cl; ip neigh replace {gateway} lladdr 02:00:00:00:0a:0b dev cl nud permanent",
-          "ip link add gone up type dummy; {ip} route add {client} dev gone; {ip} route add {server} dev gone; ip link del gone",
-          "ip link add br0 type bridge; ip link set sb master br0; ip link del br0",
-          "ip link add mv link sb address 02:00:00:00:dd:07 up type macvlan; ip link set mv mtu 1300; ip link del mv",
-          "nft 'table inet t {{ chain c {{ type filter hook input priority 0; }}; }}'; ip link set cl mtu 1400; ip link set cl mtu 1500; nft flush ruleset"]
-RULES = TABLE + "; {ip} rule add from {vip} table 7; {ip} rule del from {vip}; {ip} route flush table 7"
+# Commands of `ip`; each line leaves the host as it was. N is the number of the round.
+UNREST = """route replace {clients} via {other}; route replace {clients} via {gateway}
+route add blackhole {server}; route del blackhole {server}
+route add local {server} dev lo; route del local {server} dev lo
+route del local {vips} dev lo; route add local {vips} dev lo
+neigh del {gateway} dev cl; neigh replace {gateway} lladdr 02:00:00:00:0a:0b dev cl nud permanent
+link add goneN up type dummy; route add {client} dev goneN; route add {server} dev goneN; link set goneN mtu 1300; link del goneN
+link add brN type bridge; link set sb master brN; link del brN
+link add mvN link sb address 02:00:00:00:dd:07 up type macvlan; link set cl mtu 1400; link set cl mtu 1500; link del mvN
+"""
+RULES = "route add default via {other} table 7; rule add from {vip} table 7; rule del from {vip}; route del default table 7\n"
+
+
+def rounds_of(commands: str) -> str:
+    return "{ip} -batch - <<END\n" + "".join(commands.replace("N", str(number)) for number in range(3)).replace("; ", "\n") + "END\n"
 
 
 @pytest.mark.parametrize("family, method", [(4, "nat"), (6, "nat"), (4, "fullnat"), (6, "tun")])
@@ -248,20 +252,27 @@ def test_everything_changes_under_traffic_on_all_cpus(family, method):
     """test_kernel_debug.py runs it on the kernel that finds errors of memory and locking."""
     def send_for_ever(cpu: int) -> None:
         os.sched_setaffinity(0, {cpu})
-        for number in itertools.count():
-            port = 1000 + number % 4
-            seen = (site.names["source"], site.seen_as[port]) if method == "fullnat" else (site.client, port)
-            request = ip(site.client, site.vip, udp(port, 80))
+        for link, frame in itertools.cycle(frames):
             with suppress(OSError):
-                site.director.inject("cl", request)
-                site.director.inject("sa", ip(site.server, seen[0], udp(80, seen[1])))
-                site.director.inject("cl", ip(site.client, site.vip, tcp(10_000 + number % 2000, 80, SYN)))
-                site.director.inject("sb", b"", frame=bytes([2, 0, 0, 0, 0xDD, 2 if number % 2 else 7]) + site.director.frame("sb", request)[6:])
+                site.director.inject(link, b"", frame=frame)
+
+    def frames_of(number: int) -> list[tuple[str, bytes]]:
+        """An old flow, also by another device, and a new connection."""
+        port = 1000 + number % 4
+        seen = (site.names["source"], site.seen_as[port]) if method == "fullnat" else (site.client, port)
+        requests = [ip(site.client, site.vip, each) for each in (udp(port, 80), tcp(9000 + number, 80, SYN))]
+        return [*(("cl", site.director.frame("cl", each)) for each in requests),
+                ("sa", site.director.frame("sa", ip(site.server, seen[0], udp(80, seen[1])))),
+                ("sb", bytes([2, 0, 0, 0, 0xDD, 2 if number % 2 else 7]) + site.director.frame("sb", requests[0])[6:])]
 
     with closing(Site(family, method)) as site:
         site.run("echo 2 > /proc/sys/net/ipv4/vs/fast_path")
         for port in range(1000, 1004):
             site.exchange(port)
+        frames = [each for number in range(200) for each in frames_of(number)]
+        site.director.world.packet.setsockopt(socket.SOL_SOCKET, stage.SO_RCVBUFFORCE, 1 << 16)
+        # The debug kernel handles packets more slowly than they are sent. A queue that never drains would starve `ip`.
+        site.director.world.packet.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 0)
         before, senders = site.table.fast(), []
         for cpu in range(os.cpu_count()):
             senders.append(os.fork())
@@ -272,8 +283,9 @@ def test_everything_changes_under_traffic_on_all_cpus(family, method):
                     os._exit(1)
         try:
             os.sched_setaffinity(0, range(os.cpu_count()))
-            for script in [*UNREST, RULES, *random.Random(method).sample(UNREST, len(UNREST)), RULES]:
-                site.run(script)
+            # Policy rules come late, because the kernel never forgets that it had one.
+            site.run(rounds_of(UNREST) + rounds_of(RULES + UNREST) + "nft 'table inet t {{ chain c {{ type filter hook input priority 0; }}; }}'\n" +
+                     rounds_of(RULES + UNREST) + "nft flush ruleset")
         finally:
             for sender in senders:
                 os.kill(sender, 9)

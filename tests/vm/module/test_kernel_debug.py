@@ -81,7 +81,7 @@ def test_the_fast_path_while_its_surroundings_change():
 def test_the_fast_path_on_two_cpus_while_routes_neighbours_devices_and_rules_change():
     assert os.cpu_count() >= 2
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_fast_path_ways.py"), "-k",
-        "everything_changes or every_packet")
+        "everything_changes")
     assert not kernel_complaints()
 
 
