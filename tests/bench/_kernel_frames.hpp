@@ -21,6 +21,8 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <ctime>
+#include <string>
 
 namespace frames {
 
@@ -115,12 +117,14 @@ inline Segment segment(const char* mac, const char* source, const char* target, 
     return out;
 }
 
-inline int packet_socket(const char* device) {
+// It captures the frames of `protocol`.
+inline int packet_socket(const char* device, std::uint16_t protocol = 0) {
     int descriptor = socket(AF_PACKET, SOCK_RAW, 0);
     int one = 1;
     setsockopt(descriptor, SOL_PACKET, PACKET_QDISC_BYPASS, &one, sizeof one);
     sockaddr_ll to{};
     to.sll_family = AF_PACKET;
+    to.sll_protocol = htons(protocol);
     to.sll_ifindex = static_cast<int>(if_nametoindex(device));
     if (bind(descriptor, reinterpret_cast<sockaddr*>(&to), sizeof to) != 0) {
         die("bind a packet socket");
@@ -146,6 +150,30 @@ inline void send_segment(int descriptor, const Segment& next) {
     if (write(descriptor, next.bytes.data(), next.size) < 0 && errno != EIO) {
         die("send a segment");
     }
+}
+
+inline std::uint64_t now() {
+    timespec time{};
+    clock_gettime(CLOCK_MONOTONIC, &time);
+    return static_cast<std::uint64_t>(time.tv_sec) * 1'000'000'000U + static_cast<std::uint64_t>(time.tv_nsec);
+}
+
+// Runs a fixed number of instructions. The interrupts of a network card come meanwhile, and the machine never sleeps.
+inline void await_interrupts() {
+    for (unsigned turn = 0; turn < 15'000; ++turn) {
+        asm volatile("");
+    }
+}
+
+// The address that comes so many behind `source`.
+inline std::string behind(const char* source, std::uint32_t places) {
+    const int family = std::strchr(source, ':') != nullptr ? AF_INET6 : AF_INET;
+    std::array<std::uint32_t, 4> address{};
+    inet_pton(family, source, address.data());
+    auto& last = family == AF_INET ? address.front() : address.back();
+    last = htonl(ntohl(last) + places);
+    char text[INET6_ADDRSTRLEN];
+    return inet_ntop(family, address.data(), text, sizeof text);
 }
 
 }  // namespace frames

@@ -14,9 +14,11 @@ measurement checks that all its packets have come out at dummy0 (or have been dr
 import argparse
 import contextlib
 import ctypes
+import fcntl
 import json
 import os
 import re
+import struct
 import subprocess
 import sys
 import tempfile
@@ -24,7 +26,8 @@ import time
 from pathlib import Path
 
 sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in (".", "bench", "kmod/vm")]
-import firewalls  # noqa: E402 (the path comes first)
+import _kernel_whole  # noqa: E402 (the path comes first)
+import firewalls  # noqa: E402
 from _kernel_whole import PACKETS, Connections, busy  # noqa: E402
 from siege import besiege  # noqa: E402
 
@@ -61,13 +64,17 @@ class Bench:
     # The machine
 
     @contextlib.contextmanager
-    def inside(self):
+    def inside(self, namespace: int = 0):
         """In the director's namespace, by hand: every program started costs as much as thousands of packets."""
-        enter(self.there)
+        enter(namespace or self.there)
         try:
             yield
         finally:
             enter(self.here)
+
+    def in_namespace(self, call):
+        with self.inside():
+            return call()
 
     def sh(self, script: str, inside: bool = False) -> None:
         with self.inside() if inside else contextlib.nullcontext():
@@ -75,9 +82,9 @@ class Bench:
         if done.returncode:
             raise SystemExit(f"{script}\n{done.stderr}")
 
-    def tool(self, *words, inside: bool = True) -> int:
+    def tool(self, *words, inside: bool = True, keep: tuple[int, ...] = ()) -> int:
         with self.inside() if inside else contextlib.nullcontext():
-            done = subprocess.run([self.load, *map(str, words)], stdout=subprocess.PIPE, text=True, check=True)
+            done = subprocess.run([self.load, *map(str, words)], stdout=subprocess.PIPE, text=True, check=True, pass_fds=keep)
         return int(done.stdout.split()[-1])
 
     @contextlib.contextmanager
@@ -228,15 +235,6 @@ END
 
     # The measurements
 
-    def whole(self) -> None:
-        for method in ("NAT", "DR"):
-            with self.director(many=False):
-                connections = Connections(self, VIP, method == "NAT", "tap0", "dummy0", "10.1.0.2")
-                for name, packets in PACKETS.items():
-                    spent = connections.cost(packets)
-                    with self.generator_alone():
-                        self.result(f"whole {name}, {method}", spent - connections.cost(packets, out=False))
-
     def whole_machine(self) -> None:
         name = "TCP, 10 packets"
         with self.with_cards(napi_tx=1):
@@ -352,12 +350,29 @@ END
                     self.result(f"established {method}/tcp{family}", self.segments(vip))
                 self.result(f"new {method}/udp4", self.fresh(1000))
 
-    def clients(self) -> None:
-        """The consecutive ports of one client hardly collide in the table of the fast path. These flows do."""
-        flows = 10_000 // self.scale
-        with self.switched(fast_path=1):
-            self.udp(10 * flows, VIP, CLIENT, flows, what="clients")  # the tables grow
-            self.result(f"established NAT, {flows} clients/udp4", self.udp(40 * flows, VIP, CLIENT, flows, what="clients"))
+    def crowd(self) -> None:
+        """A packet among many flows. The tap device stays open: each change of its carrier would end the ways of the fast path."""
+        def cost(kind: str, pairs: int, out: bool = True) -> float:
+            before = self.sent()
+            spent = self.tool("crowd", tap, "02:00:00:00:00:01", "11.0.0.0", VIP, SERVER, flows, pairs, kind, keep=(tap,))
+            self.check(self.sent() - before, 2 * pairs * out)
+            return spent / (2 * pairs)
+
+        flows, set_interface, tap_without_header = 1 << 17, 0x400454CA, 0x1002
+        with self.director(many=False), self.in_namespace(lambda: open("/dev/net/tun", "r+b", 0)) as file:
+            tap = file.fileno()
+            self.sh("sysctl -w net.ipv6.conf.all.disable_ipv6=1 net.ipv4.vs.sloppy_tcp=1; ip route add default via 10.1.0.2; "
+                    f"ipvsadm -A -t {VIP}:80 -s rr; ipvsadm -a -t {VIP}:80 -r {SERVER}:80 -m", inside=True)
+            fcntl.ioctl(tap, set_interface, struct.pack("16sH22x", b"tap0", tap_without_header))
+            with self.generator_alone():
+                generator = cost("even", 2000, out=False)
+            self.quiet()
+            before = available()
+            cost("all", flows)
+            self.quiet()
+            self.result("memory/connection with NAT, all", (before - available()) / flows)
+            self.result("among 131072 flows, heavy tail", cost("zipf", 60_000 // self.scale) - generator)
+            self.result("among 131072 flows, all quiet", cost("even", 10_000 // self.scale) - generator)
 
     def firewall(self) -> None:
         """Behind the firewall of the first guide, with lvsd and its default settings. Stock needs no lvsd."""
@@ -392,16 +407,16 @@ END
                 flows = 400 // self.scale
                 rare = self.slope(lambda count: self.udp(count, VIP, CLIENT, flows, what="rare"), flows)
                 self.result(f"a packet in two seconds, fast path {word}/udp4", rare)
-                if word == "on" or self.module == "stock":
-                    self.result("a packet in two seconds, default settings/udp4", rare)
             with self.switched(number):
                 self.steady(VIP)
                 self.result(f"other traffic, fast path {word}/udp4", self.steady(SERVER))
+                if number or self.module == "stock":
+                    self.result("other traffic, default settings/udp4", self.steady(SERVER))
                 if number:
                     self.result("other traffic beside a thin flow/udp4", self.beside_a_thin_flow())
 
     def beside_a_thin_flow(self) -> float:
-        """The mean over 64 seconds, in which a flow with a lease has 2 of 100 packets. The hook comes and goes meanwhile."""
+        """The mean over 64 seconds, in which a flow on the fast path has 2 of 100 packets. The hook comes and goes meanwhile."""
         costs = []
         for _ in range(64):
             self.udp(max(1, 40 // self.scale), VIP, CLIENT, 1)
@@ -610,7 +625,8 @@ def main() -> int:
     Path("/sys/kernel/rcu_expedited").write_text("1\n")
     Path("/proc/sys/kernel/printk").write_text("1\n")
     parts = {"baseline": Bench.baseline, "established": Bench.established, "bystanders": Bench.bystanders, "retry": Bench.retry,
-             "clients": Bench.clients, "firewall": Bench.firewall, "whole": Bench.whole, "whole-machine": Bench.whole_machine,
+             "whole": lambda bench: _kernel_whole.plain(bench, VIP, VIP6), "hosts": lambda bench: _kernel_whole.hosts(bench, VIP),
+             "crowd": Bench.crowd, "firewall": Bench.firewall, "whole-machine": Bench.whole_machine,
              "machine": Bench.machine, "flood": Bench.flood, "siege": Bench.siege, "schedulers": Bench.schedulers,
              "netlink": lambda bench: bench.netlink(10_000 // options.scale), "totals": Bench.totals,
              "services": lambda bench: bench.services(options.services),

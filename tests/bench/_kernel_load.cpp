@@ -23,24 +23,17 @@
 #include <cstdlib>
 #include <cstring>
 #include <ctime>
-#include <random>
-#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "_kernel_frames.hpp"
+#include "_kernel_whole.hpp"
 
 namespace {
 
 using namespace frames;
-
-std::uint64_t now() {
-    timespec time{};
-    clock_gettime(CLOCK_MONOTONIC, &time);
-    return static_cast<std::uint64_t>(time.tv_sec) * 1'000'000'000U + static_cast<std::uint64_t>(time.tv_nsec);
-}
 
 // Netlink, only as much as is sent here
 
@@ -295,21 +288,17 @@ std::uint64_t blast(const char* device, const char* mac, const char* source, con
     return now() - begin;
 }
 
-// udp DEVICE MAC SOURCE TARGET FLOWS PACKETS requests|answers|rare|clients: datagrams of so many ports to port 80, or
+// udp DEVICE MAC SOURCE TARGET FLOWS PACKETS requests|answers|rare: datagrams of so many ports to port 80, or
 // back from there. One round goes before what is measured. With "rare" each port waits two seconds before it sends again.
-// With "clients" each flow has a random port and its own IPv4 address, from SOURCE on; they are the same in every run.
 std::uint64_t datagrams(const char* device, const char* mac, const char* source, const char* target, unsigned flows,
                         unsigned packets, std::string_view kind) {
     int descriptor = tap(device);
     const bool answers = kind == "answers";
-    const bool clients = kind == "clients";
-    std::minstd_rand random;
     std::vector<Segment> all;
     for (unsigned flow = 0; flow < flows; ++flow) {
-        auto port = static_cast<std::uint16_t>(1024 + (clients ? random() % 60'000 : flow));
-        const char* from = clients ? inet_ntoa({htonl(ntohl(inet_addr(source)) + flow)}) : source;
-        all.push_back(answers ? segment(mac, from, target, 80, datagram, port)
-                              : segment(mac, from, target, port, datagram, 80));
+        auto port = static_cast<std::uint16_t>(1024 + flow);
+        all.push_back(answers ? segment(mac, source, target, 80, datagram, port)
+                              : segment(mac, source, target, port, datagram, 80));
         send_segment(descriptor, all.back());
     }
     std::uint64_t waited = 0;
@@ -325,13 +314,6 @@ std::uint64_t datagrams(const char* device, const char* mac, const char* source,
     return now() - begin - waited;
 }
 
-// Runs a fixed number of instructions. The interrupts of a network card come meanwhile, and the machine never sleeps.
-void await_interrupts() {
-    for (unsigned turn = 0; turn < 15'000; ++turn) {
-        asm volatile("");
-    }
-}
-
 // paced DEVICE MAC SOURCE TARGET FLOWS PACKETS: datagrams through a network card, one at a time.
 std::uint64_t paced(const char* device, const char* mac, const char* source, const char* target, unsigned flows,
                     unsigned packets) {
@@ -343,15 +325,6 @@ std::uint64_t paced(const char* device, const char* mac, const char* source, con
         await_interrupts();
     }
     return now() - begin;
-}
-
-// The address that comes so many behind `source`.
-std::string behind(const char* source, std::uint32_t places) {
-    in_addr address{};
-    inet_pton(AF_INET, source, &address);
-    address.s_addr = htonl(ntohl(address.s_addr) + places);
-    char text[INET_ADDRSTRLEN];
-    return inet_ntop(AF_INET, &address, text, sizeof text);
 }
 
 // syn DEVICE MAC SOURCE TARGET FIRST COUNT clients|ports|handshakes: so many SYNs, each from an address of its own (SOURCE
@@ -371,67 +344,6 @@ std::uint64_t openings(const char* device, const char* mac, const char* source, 
         }
     }
     return now() - begin;
-}
-
-// A packet of a connection.
-struct Step {
-    bool is_reply = false;
-    std::uint8_t flags = 0;
-    Stream stream;
-};
-
-// Each word is a packet: > from the client or < from the server, and then syn, ack, data, fin or udp.
-std::vector<Step> parse_steps(std::span<char*> words) {
-    std::vector<Step> steps;
-    std::array<std::uint32_t, 2> next{1000, 5000};
-    for (std::string_view word : words) {
-        const bool is_reply = word.starts_with('<');
-        const int control = word.ends_with("syn") ? syn : word.ends_with("fin") ? fin : 0;
-        const int flags = word.ends_with("udp") ? datagram : control | (steps.empty() ? 0 : ack);
-        const std::uint16_t data = word.ends_with("data") ? 32 : 0;
-        steps.push_back({is_reply, static_cast<std::uint8_t>(flags), {next[is_reply], next[!is_reply], data}});
-        next[is_reply] += control != 0 ? 1U : data;
-    }
-    return steps;
-}
-
-// whole DEVICE MAC SOURCE TARGET SERVER COUNT PACKET...: whole connections, each from an address of its own. 250 run side by
-// side, with a pause whenever the client's turn begins. The ten servers from SERVER on must get them in turn. With "-" for
-// SERVER the replies bypass the director. The result is the number of packets.
-std::uint64_t whole(const char* device, const char* mac, const char* source, const char* target, const char* server,
-                    unsigned count, const std::vector<Step>& steps) {
-    constexpr unsigned at_once = 250;
-    constexpr unsigned servers = 10;
-    constexpr unsigned round_trip = 20'000;  // microseconds
-    struct Ends {
-        std::string client, server;
-        std::uint16_t port;
-    };
-    const bool is_card = !std::string_view(device).starts_with("tap");
-    const int descriptor = is_card ? packet_socket(device) : tap(device);
-    std::minstd_rand random;
-    std::uint64_t sent = 0;
-    for (unsigned first = 0; first < count; first += at_once) {
-        std::vector<Ends> open;
-        for (unsigned number = first; number < std::min(count, first + at_once); ++number) {
-            open.push_back({behind(source, number), behind(server, number % servers),
-                            static_cast<std::uint16_t>(1024 + random() % 60'000)});
-        }
-        bool was_reply = true;
-        for (const auto& [is_reply, flags, stream] : steps) {
-            if (std::exchange(was_reply, is_reply) && !is_reply) usleep(round_trip);
-            if (is_reply && *server == '-') continue;
-            for (const Ends& ends : open) {
-                const char* client = ends.client.c_str();
-                send_segment(descriptor, is_reply
-                                             ? segment(mac, ends.server.c_str(), client, 80, flags, ends.port, stream)
-                                             : segment(mac, client, target, ends.port, flags, 80, stream));
-                if (is_card) await_interrupts();
-            }
-            sent += open.size();
-        }
-    }
-    return sent;
 }
 
 // flood DEVICE MAC SOURCE TARGET RATE: so many SYNs a second, each from an address of its own, until standard input
@@ -500,6 +412,9 @@ int main(int count, char** words) {
     } else if (what == "whole" && count > 8) {
         result = whole(words[2], words[3], words[4], words[5], words[6], number(words[7]),
                        parse_steps({words + 8, words + count}));
+    } else if (what == "crowd" && count == 10) {
+        result = crowd(std::atoi(words[2]), words[3], words[4], words[5], words[6], number(words[7]), number(words[8]),
+                       words[9]);
     } else if (what == "late" && count == 3) {
         result = lateness(number(words[2]));
     } else if (Family family; what == "services" && count == 4) {

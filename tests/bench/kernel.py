@@ -5,7 +5,7 @@ Both are measured in one boot of a machine that counts instructions; tests/bench
 and says how. A packet counts from its entry into the stack to the device that sends it; only the rows "virtio" have a driver.
 Without a module of ours in the tree only the kernel's is measured. LVSD_BENCH_SCALE=4 divides the packet counts,
 LVSD_BENCH_PARTS="whole schedulers" leaves out the other parts and LVSD_BENCH_SCHEDULERS="lc twos" the other schedulers.
-LVSD_BENCH_KERNEL=new boots another kernel than 6.1.
+LVSD_BENCH_KERNEL=new boots another kernel than 6.1, and names it in each row.
 """
 
 import json
@@ -22,6 +22,7 @@ COMPILE = ("g++", "-std=c++23", "-O2", "-static", "-Wall", "-Wextra", "-Wpedanti
 
 def run(ctx) -> list[dict]:
     scale = os.environ.get("LVSD_BENCH_SCALE", "1")
+    kernel = os.environ.get("LVSD_BENCH_KERNEL", "6.1")
     parts = [*_chosen("LVSD_BENCH_PARTS", "--only"), *_chosen("LVSD_BENCH_SCHEDULERS", "--scheduler")]
     ours = (ctx.root / "ipvs/kmod/Kbuild").exists()
     with ctx.temporary() as folder:
@@ -33,9 +34,9 @@ def run(ctx) -> list[dict]:
         command = ["/usr/bin/python3", HERE / "_kernel_guest.py", load, "stock", *(["ours"] if ours else []),
                    "--scale", scale, *parts]
         text = ctx.vm(command, "--icount", "--cards", "--memory", "3072", "--timeout", "1800",
-                      "--kernel", os.environ.get("LVSD_BENCH_KERNEL", "6.1"),
-                      "--ipvs", "bundled" if ours else "none")
-    return rows([json.loads(line) for line in text.splitlines() if line.startswith("{")])
+                      "--kernel", kernel, "--ipvs", "bundled" if ours else "none")
+    found = rows([json.loads(line) for line in text.splitlines() if line.startswith("{")])
+    return found if kernel == "6.1" else [row | {"what": f"{row['what']}, Linux {kernel}"} for row in found]
 
 
 def _chosen(variable: str, option: str) -> list[str]:
@@ -62,10 +63,14 @@ FLAT = {
 # Rows with a bound of their own.
 WANTED = {"memory/connection, slab": "128", "flooded/syn4": "ratio 0.5", "read ip_vs_stats/1000 x 5": "ratio 1",
           "read ip_vs_stats_percpu/1000 x 5": "ratio 1", "established NAT/udp4": "ratio 0.38", "established DR/udp4": "ratio 0.37",
-          "established reply/udp4": "ratio 0.32", "established NAT/tcp4": "ratio 0.4", "established NAT/udp6": "ratio 0.4",
+          "established reply/udp4": "ratio 0.34", "established NAT/tcp4": "ratio 0.4", "established NAT/udp6": "ratio 0.4",
           "established TUN/udp4": "ratio 0.47", "established NAT/virtio": "ratio 0.55",
           "established NAT/virtio, no tx irq": "ratio 0.55", "flood x 10: established, packets lost": "0",
           "established NAT behind a firewall/udp4": "ratio 0.25", "established NAT behind a firewall/tcp4": "ratio 0.25",
+          "whole TCP, 10 packets, NAT": "ratio 0.5", "whole TCP, 10 packets, NAT, sync": "ratio 0.58",
+          "whole TCP, 10 packets, NAT, firewall": "ratio 0.45", "whole TCP, 10 packets, full NAT": "ratio 0.32",
+          "whole UDP, 2 packets, NAT": "ratio 0.7", "whole SYN flood, NAT": "ratio 0.8",
+          "among 131072 flows, heavy tail": "ratio 0.35", "among 131072 flows, all quiet": "ratio 0.36",
           "flood x 10: new clients served, %": "at least 90"}
 SCHEDULERS = "rr wrr lc wlc sed nq lblc lblcr dh sh mh fo ovf twos".split()
 

@@ -41,12 +41,12 @@ class Lvsd:
         self.socket = folder / "lvsd.sock"
         self.configure(server)
 
-    def configure(self, *servers: str) -> None:
+    def configure(self, *servers: str, scheduler: str = "rr") -> None:
         def end(address: str) -> str:
             return f'"[{address}]:80"' if ":" in address else f'"{address}:80"'
 
         (self.folder / "lvsd.toml").write_text("".join(
-            f'[virtual_service.{name}]\naddress = {end(self.vip)}\nprotocol = "{name}"\nscheduler = "rr"\nforward = "{self.forward}"\n'
+            f'[virtual_service.{name}]\naddress = {end(self.vip)}\nprotocol = "{name}"\nscheduler = "{scheduler}"\nforward = "{self.forward}"\n'
             f'servers = [{", ".join(map(end, servers))}]\n' for name in ("tcp", "udp")))
 
     @contextmanager

@@ -24,13 +24,17 @@ SHORT, VISIT, IDLE = "whole TCP, 10 packets, NAT", "whole: an HTTPS visit", "mem
 # The rows of the benchmark `kernel` that the page shows, and their titles.
 KERNEL_ROWS = {
     SHORT: "whole: TCP, 10 packets, NAT", f"{SHORT}/virtio": "whole: TCP, 10 packets, NAT, with the driver",
+    **{f"{SHORT}, {more}": f"whole: TCP, 10 packets, NAT, {more}" for more in ("IPv6", "Linux 6.12", "sync", "firewall", "policy rules")},
+    "whole TCP, 10 packets, full NAT": "whole: TCP, 10 packets, full NAT",
     "whole TCP, 26 packets, NAT": "whole: TCP, 26 packets, NAT", "whole UDP, 2 packets, NAT": "whole: a UDP query, NAT",
     "whole TCP, 10 packets, DR": "whole: TCP, 10 packets, direct routing", "whole TCP, 26 packets, DR": "whole: TCP, 26 packets, direct routing",
     "whole UDP, 2 packets, DR": "whole: a UDP query, direct routing",
     "established NAT/tcp4": "busy: TCP, NAT", "established NAT/udp4": "busy: UDP, NAT", "established NAT/virtio": "busy: UDP, NAT, with the driver",
     "established DR/udp4": "busy: UDP, direct routing", "established TUN/udp4": "busy: UDP, tunnel",
-    "established NAT, 10000 clients/udp4": "packet: one of 10,000 busy clients, NAT",
-    "a packet in two seconds, default settings/udp4": "packet: a quiet flow, NAT", "new NAT/udp4": "packet: the first of a flow, NAT",
+    "among 131072 flows, heavy tail": "packet: among 131,072 flows with a heavy tail, NAT",
+    "among 131072 flows, all quiet": "packet: among 131,072 quiet flows, NAT",
+    "whole SYN flood, NAT": "packet: a SYN of a flood and its answer, before the filter starts",
+    "other traffic, default settings/udp4": "packet: not for IPVS, only routed",
 }
 # The rows of the summary, which the README has, too.
 HEADLINES = {f"{SHORT}/virtio": "instructions for a whole short TCP connection through NAT",
