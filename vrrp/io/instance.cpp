@@ -95,6 +95,16 @@ void Instance::on_device_removed(Time now, int device, const Link* link) {
     update(now, link);
 }
 
+// The switches must learn the new port of a bond. Linux 6.1 announces no address of a bridge above it.
+void Instance::follow_ports(Time now, const LinkTable& links) {
+    bool has_new_port = links.has_new_port(core_.index);
+    for (const auto& other : placement_.others())
+        has_new_port |= links.has_new_port(other.index);
+    if (!has_new_port || state() != State::master) return;
+    announcer_.start();
+    announce_again(now);  // for the repeats
+}
+
 void Instance::retire(Time now) {
     stop(now, Reason::stopped);
     addresses_.drop_device();

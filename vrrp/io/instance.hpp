@@ -35,6 +35,7 @@ public:
     void receive(Time now, const Advert& advert, const IpHeader& ip_header);
     void set_member(Time now, const model::AdvertMember& member);
     void announce_again(Time now) { core_.machine.announce_again(now); }
+    void follow_ports(Time now, const LinkTable& links);
     void advance(Time now);
     void stop(Time now, Reason reason);
     void retire(Time now);  // stops for good

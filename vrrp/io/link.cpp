@@ -26,6 +26,10 @@ Mac read_mac(nlattr* attr) {
     return mac;
 }
 
+int read_number(nlattr* attr) {
+    return attr == nullptr ? 0 : nla_get_s32(attr);
+}
+
 std::optional<IpAddress> read_ip(nlattr* attr, int family) {
     const std::size_t size = family == AF_INET ? 4 : 16;
     if (attr == nullptr || nla_len(attr) != static_cast<int>(size)) return std::nullopt;
@@ -158,7 +162,22 @@ bool LinkTable::take_link(const nlmsghdr* message) {
     link.up = up;
     link.mac = mac;
     link.name = name;
+    link.master = read_number(attrs[IFLA_MASTER]);
+    link.parent = attrs[IFLA_LINK_NETNSID] == nullptr ? read_number(attrs[IFLA_LINK]) : 0;
+    if (read_number(attrs[IFLA_EVENT]) == IFLA_EVENT_BONDING_FAILOVER) mark_new_port(link);
     return changed;
+}
+
+void LinkTable::mark_new_port(Link& link) {
+    if (std::exchange(link.has_new_port, true)) return;
+    has_new_ports_ = true;
+    for (auto& [index, above] : links_)
+        if (index == link.master || above.parent == link.index) mark_new_port(above);
+}
+
+bool LinkTable::has_new_port(int index) const {
+    const auto link = has_new_ports_ ? links_.find(index) : links_.end();
+    return link != links_.end() && link->second.has_new_port;
 }
 
 void LinkTable::take_device(const MarkedDevice& device, bool gone) {
@@ -210,6 +229,9 @@ void LinkTable::forget() {
     duplicates_.clear();
     removed_devices_.clear();
     downed_devices_.clear();
+    if (!std::exchange(has_new_ports_, false)) return;
+    for (auto& [index, link] : links_)
+        link.has_new_port = false;
 }
 
 const Link* LinkTable::find(const std::string& name) const {

@@ -27,6 +27,8 @@ struct Link {
     bool up = false;        // administratively, and with carrier
     std::uint32_t ups = 0;  // how often it came up
     Mac mac{};
+    int master = 0, parent = 0;          // its bridge or bond; the interface below a VLAN. 0: none
+    bool has_new_port = false;           // until forget(): it is a bond that has changed its port, or is above one
     std::vector<LinkAddress> addresses;  // without those that carry our mark
 };
 
@@ -50,6 +52,7 @@ public:
     // True if the last dump failed or was inconsistent. Call read() to retry, even if the socket is not readable.
     [[nodiscard]] bool is_stale() const { return stale_; }
     [[nodiscard]] const Link* find(const std::string& name) const;
+    [[nodiscard]] bool has_new_port(int index) const;
     [[nodiscard]] std::uint64_t overruns() const { return overruns_; }
     [[nodiscard]] std::uint64_t dumps() const { return dumps_; }  // how often everything was read
     void forget();  // clears the lists of removed, duplicate and downed entries after the VrrpThread has handled them
@@ -68,6 +71,7 @@ private:
     [[nodiscard]] Result<void> dump_once();
     bool take(const nlmsghdr* message);
     bool take_link(const nlmsghdr* message);
+    void mark_new_port(Link& link);
     void take_device(const MarkedDevice& device, bool gone);
     bool take_address(const nlmsghdr* message);
 
@@ -76,6 +80,7 @@ private:
     std::vector<PlacedAddress> leftovers_, removed_, duplicates_;
     std::map<int, MarkedDevice> devices_;
     std::vector<int> removed_devices_, downed_devices_;
+    bool has_new_ports_ = false;
     bool dumping_ = false;
     bool lost_ = false;  // notifications were lost during the dump, or the dump was inconsistent
     bool stale_ = false;

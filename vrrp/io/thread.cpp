@@ -324,6 +324,7 @@ void VrrpThread::on_links() {
     for (auto& [key, instance] : instances_) {
         const auto* link = links_.find(instance->router().interface);
         if (changed) instance->update(now, link);
+        instance->follow_ports(now, links_);
         // A lost notification may have reported a removed address. And the kernel does not report the routes that it
         // removes itself.
         if (reread || (changed && instance->placement().depends_on_any_link())) instance->addresses().restore(now);
