@@ -692,7 +692,7 @@ bool lvs_late_unreachable(struct lvs_ctx *x, const struct lvs_pkt *quoted, const
 	/* The client knows the sequence number, so the error must also have come from the server's side. */
 	memcpy(&client_addr, client.addr, sizeof(client_addr));
 	if (w && w->fullnat == cp && !w->wait.is_mine && lvs_get32(seq) == w->wait.syn.seq &&
-	    lvs_came_by_route_to(x, quoted->af, &quoted->daddr) && !lvs_came_by_route_to(x, quoted->af, &client_addr))
+	    lvs_came_from_side_of(x, quoted->af, &quoted->daddr, &client_addr))
 		lvs_late_failed(&t, w, LVS_REFUSED);
 	lvs_turn_end(&t);
 	return w;

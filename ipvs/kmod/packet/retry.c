@@ -310,16 +310,21 @@ static const struct net_device *lvs_link_device(const struct net_device *dev)
 	return netif_is_macvlan(dev) ? macvlan_dev_real_dev(dev) : dev;
 }
 
-enum lvs_hop { LVS_HOP_OTHER, LVS_HOP_ROUTER, LVS_HOP_HOST };
+enum lvs_hop {
+	LVS_HOP_OTHER,
+	LVS_HOP_LINK,	/* the link of the router.  With VRRP or HSRP, a router does not send from the address in its ARP replies */
+	LVS_HOP_ROUTER,
+	LVS_HOP_HOST,
+};
 
 /* Has @skb come from the next hop of @dst, the route to @addr?  And is that hop the host @addr itself?
  * A link other than Ethernet counts as one router. */
 static enum lvs_hop lvs_hop_of(const struct sk_buff *skb, struct dst_entry *dst, u16 af,
 			       const union nf_inet_addr *addr)
 {
-	enum lvs_hop hop = LVS_HOP_OTHER;
 	char mac[MAX_ADDR_LEN] __aligned(2);
 	struct neighbour *n;
+	bool is_host;
 
 	if (lvs_link_device(skb->dev) != lvs_link_device(dst->dev))
 		return LVS_HOP_OTHER;
@@ -331,10 +336,11 @@ static enum lvs_hop lvs_hop_of(const struct sk_buff *skb, struct dst_entry *dst,
 	if (!n)
 		return LVS_HOP_OTHER;
 	neigh_ha_snapshot(mac, n, n->dev);
-	if (is_valid_ether_addr((const u8 *)mac) && ether_addr_equal_unaligned((const u8 *)mac, eth_hdr(skb)->h_source))
-		hop = n->tbl->family == af && !memcmp(n->primary_key, addr, n->tbl->key_len) ? LVS_HOP_HOST : LVS_HOP_ROUTER;
+	is_host = n->tbl->family == af && !memcmp(n->primary_key, addr, n->tbl->key_len);
 	neigh_release(n);
-	return hop;
+	if (is_valid_ether_addr((const u8 *)mac) && ether_addr_equal_unaligned((const u8 *)mac, eth_hdr(skb)->h_source))
+		return is_host ? LVS_HOP_HOST : LVS_HOP_ROUTER;
+	return is_host ? LVS_HOP_OTHER : LVS_HOP_LINK;
 }
 
 static bool lvs_is_from_here(const struct lvs_ctx *x)
@@ -342,13 +348,27 @@ static bool lvs_is_from_here(const struct lvs_ctx *x)
 	return x->hook == NF_INET_LOCAL_OUT || x->skb->dev->flags & IFF_LOOPBACK;
 }
 
-bool lvs_came_by_route_to(const struct lvs_ctx *x, u16 af, const union nf_inet_addr *addr)
+/* Can the packet of @x, which has come by @hop of the server, also have come from @client? */
+static bool lvs_hop_is_shared(const struct lvs_ctx *x, enum lvs_hop hop, u16 af, const union nf_inet_addr *client)
 {
-	struct dst_entry *dst = lvs_route_to(x->ns->net, af, addr, NULL);
-	bool came = dst && lvs_hop_of(x->skb, dst, af, addr) != LVS_HOP_OTHER;
+	struct dst_entry *dst = lvs_route_to(x->ns->net, af, client, NULL);
+	bool is_shared;
+
+	if (hop == LVS_HOP_LINK)
+		is_shared = !dst || lvs_link_device(dst->dev) == lvs_link_device(x->skb->dev);
+	else
+		is_shared = dst && lvs_hop_of(x->skb, dst, af, client) > LVS_HOP_LINK;
+	dst_release(dst);
+	return is_shared;
+}
+
+bool lvs_came_from_side_of(const struct lvs_ctx *x, u16 af, const union nf_inet_addr *server, const union nf_inet_addr *client)
+{
+	struct dst_entry *dst = lvs_route_to(x->ns->net, af, server, NULL);
+	enum lvs_hop hop = dst ? lvs_hop_of(x->skb, dst, af, server) : LVS_HOP_OTHER;
 
 	dst_release(dst);
-	return came;
+	return hop != LVS_HOP_OTHER && !lvs_hop_is_shared(x, hop, af, client);
 }
 
 /* The sender of this refusal.  @is_addressee: its source is the address to which the refused packet went. */
@@ -367,7 +387,7 @@ static enum lvs_sender lvs_sender(const struct lvs_ctx *x, const struct lvs_conn
 	lvs_conn_end(cp, LVS_CLIENT, &client);
 	if (hop == LVS_HOP_OTHER)
 		return LVS_FROM_STRANGER;
-	if (lvs_came_by_route_to(x, cp->af, &client))
+	if (lvs_hop_is_shared(x, hop, cp->af, &client))
 		return READ_ONCE(cp->flags) & LVS_CONN_FULLNAT ? LVS_FROM_SHARED_PATH : LVS_FROM_STRANGER;
 	return hop == LVS_HOP_HOST && is_addressee ? LVS_FROM_SERVER : LVS_FROM_PATH;
 }

@@ -25,8 +25,8 @@ enum lvs_retry {
 enum lvs_retry lvs_retry(struct lvs_ctx *x, struct lvs_conn *cp);
 /* Lists the servers that have already failed the connection of @x's packet; usually none. */
 void lvs_retry_tried(const struct lvs_ctx *x, struct lvs_tried *tried);
-/* Has the received packet of @x come from the next hop of the route to @addr?  Its source address does not matter. */
-bool lvs_came_by_route_to(const struct lvs_ctx *x, u16 af, const union nf_inet_addr *addr);
+/* Has the received packet of @x come by the route to @server, and not by that to @client?  Its source address does not matter. */
+bool lvs_came_from_side_of(const struct lvs_ctx *x, u16 af, const union nf_inet_addr *server, const union nf_inet_addr *client);
 /* A packet from the server of @cp, which has not answered before.  True: it is a refusal,
  * and the client must not get it, because another server gets the connection. */
 bool lvs_retry_reset(struct lvs_ctx *x, struct lvs_conn *cp);
