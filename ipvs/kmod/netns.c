@@ -12,6 +12,7 @@
 #include "fastpath/watch.h"
 #include "late/late.h"
 #include "netns.h"
+#include "packet/claim.h"
 #include "packet/nf_hooks.h"
 #include "sync/daemon.h"
 #include "sync/master.h"
@@ -86,6 +87,7 @@ static int __net_init lvs_net_init(struct net *net)
 	ns->fast_hook = lvs_fast_hook;
 	ns->fast_post = lvs_fast_post;
 	lvs_hooks_init(ns);
+	lvs_claim_init(ns);
 	INIT_DELAYED_WORK(&ns->trash_work, lvs_trash_work);
 	INIT_DELAYED_WORK(&ns->resize_work, lvs_resize_work);
 	INIT_DELAYED_WORK(&ns->nodest_work, lvs_nodest_work);

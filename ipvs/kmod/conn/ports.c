@@ -43,7 +43,7 @@ static noinline struct lvs_node *lvs_port_pool_add(struct lvs_conn_table *t, con
 	if (key->proto == IPPROTO_UDP)
 		pool->quota = kzalloc(sizeof(*pool->quota), GFP_ATOMIC | __GFP_NOWARN);
 	pool->key = *key;
-	pool->size = lvs_pool_size(false);
+	pool->size = lvs_pool_size(key->is_low);
 	pool->seen = now;
 	pool->next = (u16)lvs_random_below(LVS_PORTS);
 	spin_lock_init(&pool->lock);
@@ -174,12 +174,12 @@ u16 lvs_port_random(const struct lvs_port_pool *pool, union lvs_port_share share
 {
 	u32 first = lvs_share_first(pool, share);
 
-	return (u16)(LVS_PORT_FIRST + first + lvs_random_below(lvs_share_end(pool, share) - first));
+	return (u16)(lvs_port_first(pool) + first + lvs_random_below(lvs_share_end(pool, share) - first));
 }
 
 bool lvs_port_is_in_share(const struct lvs_port_pool *pool, u16 port, union lvs_port_share share)
 {
-	u32 i = port - LVS_PORT_FIRST;
+	u32 i = port - lvs_port_first(pool);
 
 	return i >= lvs_share_first(pool, share) && i < lvs_share_end(pool, share);
 }
@@ -208,7 +208,7 @@ u16 lvs_port_take(struct lvs_port_pool *pool, union lvs_port_share share)
 
 	spin_lock(&pool->lock);
 	if (pool->key.proto == IPPROTO_UDP)
-		pool->next = lvs_port_random(pool, share) - LVS_PORT_FIRST;
+		pool->next = lvs_port_random(pool, share) - lvs_port_first(pool);
 	if (pool->n_taken + pool->n_resting < LVS_PORTS) {
 		i = lvs_port_search(pool, false, pool->next, lvs_share_first(pool, share), lvs_share_end(pool, share));
 		if (i == LVS_PORTS && pool->key.proto == IPPROTO_TCP && !share.is_strict)
@@ -219,12 +219,12 @@ u16 lvs_port_take(struct lvs_port_pool *pool, union lvs_port_share share)
 		pool->next = (u16)(i + 1);
 	}
 	spin_unlock(&pool->lock);
-	return i < LVS_PORTS ? (u16)(LVS_PORT_FIRST + i) : 0;
+	return i < LVS_PORTS ? (u16)(lvs_port_first(pool) + i) : 0;
 }
 
 bool lvs_port_take_if_free(struct lvs_port_pool *pool, u16 port)
 {
-	u32 i = port - LVS_PORT_FIRST;
+	u32 i = port - lvs_port_first(pool);
 	bool is_free;
 
 	spin_lock(&pool->lock);
@@ -238,7 +238,7 @@ bool lvs_port_take_if_free(struct lvs_port_pool *pool, u16 port)
 /* Without peers all directors have the same share.  Then a backup goes on where the master has stopped. */
 bool lvs_port_claim(struct lvs_port_pool *pool, u16 port, union lvs_port_share share)
 {
-	u32 i = port - LVS_PORT_FIRST;
+	u32 i = port - lvs_port_first(pool);
 	bool is_free;
 
 	spin_lock(&pool->lock);
@@ -255,8 +255,8 @@ bool lvs_port_claim(struct lvs_port_pool *pool, u16 port, union lvs_port_share s
 void lvs_port_release(struct lvs_port_pool *pool, u16 port, bool rests)
 {
 	spin_lock(&pool->lock);
-	lvs_port_set_bit(pool->taken, port - LVS_PORT_FIRST, false);
-	lvs_port_set_bit(pool->spare, port - LVS_PORT_FIRST, rests);
+	lvs_port_set_bit(pool->taken, port - lvs_port_first(pool), false);
+	lvs_port_set_bit(pool->spare, port - lvs_port_first(pool), rests);
 	pool->n_taken--;
 	pool->n_resting += rests;
 	spin_unlock(&pool->lock);
@@ -264,7 +264,7 @@ void lvs_port_release(struct lvs_port_pool *pool, u16 port, bool rests)
 
 void lvs_port_end_rest(struct lvs_port_pool *pool, u16 port)
 {
-	u32 i = port - LVS_PORT_FIRST;
+	u32 i = port - lvs_port_first(pool);
 
 	spin_lock(&pool->lock);
 	if (!lvs_port_bit(pool->taken, i) && lvs_port_bit(pool->spare, i)) {
@@ -276,10 +276,10 @@ void lvs_port_end_rest(struct lvs_port_pool *pool, u16 port)
 
 void lvs_port_set_spare(struct lvs_port_pool *pool, u16 port, bool is_spare)
 {
-	if (lvs_port_bit(pool->spare, port - LVS_PORT_FIRST) == is_spare)
+	if (lvs_port_bit(pool->spare, port - lvs_port_first(pool)) == is_spare)
 		return;
 	spin_lock(&pool->lock);
-	lvs_port_set_bit(pool->spare, port - LVS_PORT_FIRST, is_spare);
+	lvs_port_set_bit(pool->spare, port - lvs_port_first(pool), is_spare);
 	spin_unlock(&pool->lock);
 }
 
@@ -295,7 +295,7 @@ u16 lvs_port_next_spare(struct lvs_port_pool *pool, union lvs_port_share share)
 	if (i < LVS_PORTS)
 		pool->oldest = (u16)(i + 1);
 	spin_unlock(&pool->lock);
-	return i < LVS_PORTS ? (u16)(LVS_PORT_FIRST + i) : 0;
+	return i < LVS_PORTS ? (u16)(lvs_port_first(pool) + i) : 0;
 }
 
 /* -------------------------------------------------------------------- quota -- */

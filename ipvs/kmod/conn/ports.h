@@ -4,6 +4,7 @@
  *
  * A pool has the ports from 1024 on for one source address, one server and one protocol.  All services
  * with that server share it.  It is made with its first connection, and freed some minutes after the last.
+ * A second pool has the ports from 512 to 1023, for clients with a privileged port.
  *
  * TCP takes the ports in turn, so a port comes back as late as possible.  UDP takes them at random, because
  * the port is all that protects an answer against forgery (RFC 6056).  UDP stays within this director's share,
@@ -38,6 +39,7 @@ struct lvs_port_key {
 	union nf_inet_addr source, server;	/* unused bytes zero */
 	__be16 port;				/* the port of the server; 0: it serves all ports */
 	u8 af, proto;
+	u32 is_low;				/* 1: the privileged ports.  So wide that the key has no padding */
 };
 
 /* The ports of each client, as a count-min sketch: a client has at most the lesser of its two counts. */
@@ -63,6 +65,11 @@ struct lvs_port_pool {
 	unsigned long *spare;
 	unsigned long taken[LVS_PORT_WORDS];
 };
+
+static inline u32 lvs_port_first(const struct lvs_port_pool *pool)
+{
+	return pool->key.is_low ? LVS_LOW_PORT_FIRST : LVS_PORT_FIRST;
+}
 
 /* Finds or makes a pool.  NULL: there is no memory.  It stays while it has a taken port or a job. */
 struct lvs_port_pool *lvs_port_pool_get(struct lvs_conn_table *t, const struct lvs_port_key *key, u32 now);

@@ -106,6 +106,7 @@ static const struct nla_policy lvs_ext_policy[LVSD_IPVS_ATTR_END] = {
 	[LVSD_IPVS_ATTR_BEAT_LEASE] = { .type = NLA_U32 },
 	[LVSD_IPVS_ATTR_VERDICT] = NLA_POLICY_EXACT_LEN(sizeof(struct lvsd_ipvs_verdict)),
 	[LVSD_IPVS_ATTR_FIREWALL_SERIAL] = { .type = NLA_U32 },
+	[LVSD_IPVS_ATTR_PERMIT_PORTS] = { .type = NLA_U64 },
 	[LVSD_IPVS_ATTR_PERMIT] = NLA_POLICY_EXACT_LEN(sizeof(struct lvsd_ipvs_permit)),
 	[LVSD_IPVS_ATTR_SERVICE] = { .type = NLA_NESTED },
 	[LVSD_IPVS_ATTR_SERVER] = { .type = NLA_NESTED },

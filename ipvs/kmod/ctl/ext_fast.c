@@ -71,7 +71,7 @@ static u32 lvs_read_firewall(struct lvs_fast *f, const struct genl_info *info, u
 	fw->family = &lvs_ext_family;
 	xchg(&fw->portid, info->snd_portid);	/* before the number is read */
 	*serial = fw->reported = (u32)atomic_read(&fw->serial);
-	flags = fw->sysctls | (fw->hooks ? LVSD_IPVS_FIREWALL_HOOKS : 0);
+	flags = LVSD_IPVS_FIREWALL_SOURCES | fw->sysctls | (fw->hooks ? LVSD_IPVS_FIREWALL_HOOKS : 0);
 	mutex_unlock(&f->ns->lock);
 	return flags;
 }
@@ -108,7 +108,7 @@ int lvs_ext_get_firewall(struct sk_buff *skb, struct genl_info *info)
 }
 
 static int lvs_set_permit(struct lvs_service *svc, const struct nlattr *server, u32 serial,
-			  struct lvsd_ipvs_permit permit)
+			  struct lvsd_ipvs_permit permit, u64 ports)
 {
 	struct lvs_dest_key key;
 	struct lvs_dest *dest;
@@ -117,6 +117,8 @@ static int lvs_set_permit(struct lvs_service *svc, const struct nlattr *server, 
 	dest = err ? NULL : lvs_dest_find(svc, &key);
 	if (!dest)
 		return err;
+	if (lvs_dest_sources(dest))
+		WRITE_ONCE(lvs_dest_sources(dest)->permitted, ports);
 	if (permit.least_port) {
 		WRITE_ONCE(dest->permit.least_port, permit.least_port);
 		WRITE_ONCE(dest->permit.method, permit.method);
@@ -134,6 +136,7 @@ static int lvs_set_permits(struct lvs_netns *ns, const struct nlmsghdr *request,
 	struct lvs_svc_key key;
 	const struct nlattr *a;
 	int left, err = 0;
+	u64 ports = ~1ULL;
 
 	nlmsg_for_each_attr(a, request, GENL_HDRLEN, left) {
 		if (nla_type(a) == LVSD_IPVS_ATTR_SERVICE) {
@@ -141,8 +144,10 @@ static int lvs_set_permits(struct lvs_netns *ns, const struct nlmsghdr *request,
 			svc = err ? NULL : lvs_service_find(ns, &key);
 		} else if (nla_type(a) == LVSD_IPVS_ATTR_PERMIT) {
 			nla_memcpy(&permit, a, sizeof(permit));
+		} else if (nla_type(a) == LVSD_IPVS_ATTR_PERMIT_PORTS) {
+			ports = nla_get_u64(a);
 		} else if (nla_type(a) == LVSD_IPVS_ATTR_SERVER && svc) {
-			err = lvs_set_permit(svc, a, serial, permit);
+			err = lvs_set_permit(svc, a, serial, permit, ports);
 		}
 		if (err)
 			break;

@@ -82,6 +82,20 @@ bool lvs_firewall_permits(const struct lvs_fast *f, const struct lvs_dest *dest)
 	return serial && serial == (u32)atomic_read(&f->firewall.serial);
 }
 
+/* Does the permit of its server cover the source address and port of @cp, which has full NAT? */
+static bool lvs_source_is_permitted(const struct lvs_conn *cp)
+{
+	const struct lvs_sources *s = rcu_dereference(cp->dest->sources);
+	u32 at;
+
+	if (!s || !(READ_ONCE(s->permitted) & BIT_ULL(ntohs(cp->sport) / 1024)))
+		return false;
+	for (at = 0; at < s->size; at += lvs_addr_size(cp->af))
+		if (lvs_same_addr(cp->af, s->words + at / sizeof(__be32), lvs_conn_source(cp)))
+			return true;
+	return false;
+}
+
 u32 lvs_firewall_permit_of(struct lvs_fast *f, const struct lvs_service *svc, const struct lvs_conn *cp)
 {
 	const struct lvs_dest *dest = cp->dest;
@@ -99,6 +113,8 @@ u32 lvs_firewall_permit_of(struct lvs_fast *f, const struct lvs_service *svc, co
 	if (!(flags & IP_VS_CONN_F_NFCT) != !(sysctls & LVSD_IPVS_FIREWALL_TRACKED) ||
 	    !(flags & LVS_CONN_FULLNAT) != !(READ_ONCE(dest->permit.flags) & LVSD_IPVS_PERMIT_FULLNAT) ||
 	    lvs_conn_fwd(cp) != READ_ONCE(dest->permit.method) || (svc->key.port && svc->key.port != cp->vport))
+		return 0;
+	if (flags & LVS_CONN_FULLNAT && !lvs_source_is_permitted(cp))
 		return 0;
 	return ntohs(cp->cport) >= READ_ONCE(dest->permit.least_port) ? serial : 0;
 }

@@ -32,10 +32,11 @@ enum {
  *  - AppArmor's hook looks only at packets that a SECMARK rule has marked.
  *  - Defragmentation looks only at fragments.
  *  - br_netfilter's hook looks only at bridged packets.
+ *  - lvs_claim_reply is ours.
  *  - The kernel puts accept_all in the place of a hook that is going away. */
 static const char *const lvs_idle_hooks[] = {
 	"apparmor_ip_postroute", "apparmor_ipv4_postroute", "apparmor_ipv6_postroute",
-	"ipv4_conntrack_defrag", "ipv6_defrag", "ip_sabotage_in", "accept_all",
+	"ipv4_conntrack_defrag", "ipv6_defrag", "ip_sabotage_in", "accept_all", "lvs_claim_reply",
 };
 
 /* The names of the hooks that a permit covers begin like this: nftables, conntrack and NAT. */

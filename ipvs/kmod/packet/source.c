@@ -17,11 +17,12 @@ enum {
 	LVS_SOURCE_GRACE = HZ / 4,	/* TCP keeps a spare port so long after a packet: an answer may be on its way */
 };
 
-struct lvs_port_pool *lvs_source_pool(const struct lvs_conn *cp, const __be32 *source)
+struct lvs_port_pool *lvs_source_pool(const struct lvs_conn *cp, const __be32 *source, bool is_low)
 {
 	const struct lvs_server *server = &cp->dest->server;
 	struct lvs_port_key key = { .server = server->addr, .port = server->port, .af = cp->af, .proto = cp->proto };
 
+	key.is_low = is_low;
 	memcpy(&key.source, source, lvs_addr_size(cp->af));
 	return lvs_port_pool_get(&cp->ns->conns, &key, (u32)jiffies);
 }
@@ -139,7 +140,7 @@ static noinline bool lvs_source_reclaim_udp(struct lvs_conn *cp, struct lvs_port
 	return false;
 }
 
-static int lvs_source_choose(struct lvs_conn *cp, const __be32 *sources, u32 n, u32 hash)
+static int lvs_source_choose(struct lvs_conn *cp, const __be32 *sources, u32 n, u32 hash, bool is_low)
 {
 	struct lvs_port_pool *full[LVSD_IPVS_MAX_SOURCES];
 	int err = -EADDRNOTAVAIL;
@@ -151,7 +152,7 @@ static int lvs_source_choose(struct lvs_conn *cp, const __be32 *sources, u32 n, 
 
 		if (!lvs_addr_is_local(cp->ns->net, cp->af, source))
 			continue;
-		pool = lvs_source_pool(cp, source);
+		pool = lvs_source_pool(cp, source, is_low);
 		if (!pool)
 			err = -ENOMEM;
 		else if (likely(lvs_source_take(cp, pool)))
@@ -175,7 +176,10 @@ struct lvs_conn *lvs_source_conn_new(struct lvs_netns *ns, const struct lvs_conn
 			lvs_control_put(s->control);
 		return ERR_PTR(-ENOMEM);
 	}
-	err = lvs_source_choose(cp, sources, n, hash);
+	/* NFS needs a privileged port.  NTP and IKE come from one, too, but any other serves them if these few run out. */
+	if (unlikely(ntohs(cp->cport) < LVS_PORT_FIRST) && cp->cport && !lvs_source_choose(cp, sources, n, hash, true))
+		return cp;
+	err = lvs_source_choose(cp, sources, n, hash, false);
 	if (likely(!err))
 		return cp;
 	if (err == -EADDRINUSE)

@@ -326,7 +326,7 @@ static bool lvs_rx_takes_port(const struct lvs_sync_rx *h, const struct lvs_sync
 /* Gives @cp the source of @r.  No record takes the answers away from a socket of this host. */
 static bool lvs_rx_set_source(const struct lvs_sync_rx *h, const struct lvs_sync_record *r, u32 age, struct lvs_conn *cp)
 {
-	struct lvs_port_pool *pool = lvs_source_pool(cp, r->source.addr.ip6);
+	struct lvs_port_pool *pool = lvs_source_pool(cp, r->source.addr.ip6, ntohs(r->source.port) < LVS_PORT_FIRST);
 	union lvs_port_share share = lvs_port_share(&h->ns->conns);
 	u16 port = ntohs(r->source.port);
 	struct lvs_conn *other;

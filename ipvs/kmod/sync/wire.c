@@ -241,7 +241,9 @@ static int lvs_read_options(struct lvs_sync_record *r, const u8 *p, u32 len)
 
 static bool lvs_source_makes_sense(const struct lvs_sync_record *r)
 {
-	if (r->flags & IP_VS_CONN_F_TEMPLATE || r->has_seq || !r->dport || ntohs(r->source.port) < LVS_PORT_FIRST)
+	if (r->flags & IP_VS_CONN_F_TEMPLATE || r->has_seq || !r->dport)
+		return false;
+	if (ntohs(r->source.port) < (ntohs(r->cport) < LVS_PORT_FIRST ? LVS_LOW_PORT_FIRST : LVS_PORT_FIRST))
 		return false;
 	if (r->source.proxy)
 		return r->source.proxy <= LVS_PROXY_VERSIONS && r->proto == IPPROTO_TCP && !r->has_shift;

@@ -4,6 +4,7 @@
 #include <net/route.h>
 
 #include "table/dest.h"
+#include "table/family.h"
 #include "table/route.h"
 #include "table/stats.h"
 
@@ -346,6 +347,7 @@ static void lvs_dest_set_sources(struct lvs_dest *dest, const struct lvs_dest_cf
 		new = kmalloc(sizeof(*new) + cfg->sources_size, GFP_KERNEL_ACCOUNT | __GFP_NOFAIL);
 		new->size = cfg->sources_size;
 		new->n = (u8)(cfg->sources_size / lvs_addr_size(dest->server.af));
+		new->permitted = 0;
 		new->proxy = cfg->proxy;
 		memcpy(new->words, cfg->sources, cfg->sources_size);
 	}
@@ -364,6 +366,8 @@ static void lvs_dest_fill(struct lvs_dest *dest, const struct lvs_dest_cfg *cfg)
 		fwd |= IP_VS_CONN_F_NOOUTPUT;
 	if (!lvs_dest_has_sources(dest, cfg))
 		lvs_dest_set_sources(dest, cfg);
+	if (cfg->sources_size)
+		lvs_family_claim(dest->ns, dest->server.af == AF_INET ? LVS_V4 : LVS_V6);
 	WRITE_ONCE(dest->conn_flags, fwd);
 	WRITE_ONCE(dest->idle_timeout, cfg->idle_timeout * HZ);
 	WRITE_ONCE(dest->tun_type, cfg->tun_type);

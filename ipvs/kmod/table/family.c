@@ -66,10 +66,19 @@ int lvs_family_get(struct lvs_netns *ns, enum lvs_family family)
 	return 0;
 }
 
+void lvs_family_claim(struct lvs_netns *ns, enum lvs_family family)
+{
+	if (ns->n_services[family] && !ns->claims[family])
+		ns->claims[family] = !nf_register_net_hook(ns->net, &ns->claim[family]);
+}
+
 void lvs_family_put(struct lvs_netns *ns, enum lvs_family family)
 {
 	if (--ns->n_services[family])
 		return;
+	if (ns->claims[family])
+		nf_unregister_net_hook(ns->net, &ns->claim[family]);
+	ns->claims[family] = false;
 	nf_unregister_net_hooks(ns->net, ns->hooks[family], LVS_HOOKS);
 	lvs_nfct_update(ns);
 	if (family == LVS_V6)

@@ -209,6 +209,8 @@ struct lvs_netns {
 	struct nf_hook_ops hooks[LVS_FAMILIES][LVS_HOOKS];	/* by lvs_hooks_init() */
 	nf_hookfn *fast_hook, *fast_post;	/* the hooks of the fast path */
 	bool nfct[LVS_FAMILIES];	/* conntrack is held for this family */
+	struct nf_hook_ops claim[LVS_FAMILIES];	/* by lvs_claim_init() */
+	bool claims[LVS_FAMILIES];	/* that hook is registered */
 	atomic_t no_cport_conns;	/* connections that a helper expects */
 	atomic_t helped[LVS_HELPER_PORTS];	/* connections with a helper, by its port */
 	void *genl_priv, *sysctl_priv;	/* private to ctl/ext_events.c and ctl/sysctl.c */

@@ -53,6 +53,7 @@ struct lvs_health {
 /* The settings of a server with full NAT.  They never change; an edit replaces them. */
 struct lvs_sources {
 	struct rcu_head rcu;
+	u64 permitted;			/* no setting: LVSD_IPVS_ATTR_PERMIT_PORTS of the last permit */
 	u16 size;			/* octets in @words */
 	u8 n;				/* addresses */
 	u8 proxy;			/* version of the PROXY protocol; 0: no header */

@@ -90,6 +90,9 @@
  *   SET_PERMITS       has FIREWALL_SERIAL, and then any number of SERVICE (a key), PERMIT and SERVER (a
  *                     key).  Each SERVER of the last SERVICE gets the last PERMIT, until the number
  *                     changes.  Unknown services and servers are skipped.  ESTALE: it has changed.
+ *                     With full NAT a permit covers only the present source addresses of the server, and
+ *                     the source ports of the last PERMIT_PORTS: bit n stands for the 1,024 ports from
+ *                     1024 * n on.  The default has all bits but the first.
  *
  * Synchronisation.  GET_SYNC returns the counters of the sync daemons since the namespace was
  * created.  Four count records, each of which describes one connection:
@@ -267,6 +270,7 @@ enum lvsd_ipvs_attr {
 	LVSD_IPVS_ATTR_SHARES,		/* u32; these three in SET_PEERS */
 	LVSD_IPVS_ATTR_OWN_RANK,	/* u32 */
 	LVSD_IPVS_ATTR_PEER_RANK,	/* u32 */
+	LVSD_IPVS_ATTR_PERMIT_PORTS,	/* u64 */
 	LVSD_IPVS_ATTR_END,
 };
 
@@ -300,6 +304,7 @@ enum lvsd_ipvs_firewall {
 	LVSD_IPVS_FIREWALL_TRACKED = 2,	/* net.ipv4.vs.conntrack */
 	LVSD_IPVS_FIREWALL_LOOSE = 4,	/* net.netfilter.nf_conntrack_tcp_loose */
 	LVSD_IPVS_FIREWALL_KNOWS_WHOLE = 8,	/* an older module must not get LVSD_IPVS_PERMIT_WHOLE */
+	LVSD_IPVS_FIREWALL_SOURCES = 16,	/* the module knows PERMIT_PORTS */
 };
 
 enum lvsd_ipvs_permit_flags {

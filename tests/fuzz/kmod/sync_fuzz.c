@@ -57,7 +57,8 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	while ((more = lvs_sync_next(&in, &r)) > 0) {
 		want(inside(r.key, r.key_len, whole, size) && inside(r.engine, r.engine_len, whole, size));
 		want(r.state < LVS_MAX_STATES && (r.flags & IP_VS_CONN_F_FWD_MASK) < IP_VS_CONN_F_BYPASS);
-		want(!r.has_source || (ntohs(r.source.port) >= LVS_PORT_FIRST && r.source.proxy <= LVS_PROXY_VERSIONS));
+		want(!r.has_source || ntohs(r.source.port) >= LVS_PORT_FIRST || ntohs(r.cport) < LVS_PORT_FIRST);
+		want(!r.has_source || (ntohs(r.source.port) >= LVS_LOW_PORT_FIRST && r.source.proxy <= LVS_PROXY_VERSIONS));
 		again(&r);
 		n++;
 	}

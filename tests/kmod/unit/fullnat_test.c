@@ -381,7 +381,8 @@ static void test_records(void)
 	r.has_shift = below(2);
 	r.source.is_due = below(2);
 	r.source.seq = any();
-	is_good = ntohs(r.source.port) >= 1024 && r.source.proxy < 3 && (r.source.proxy ? !r.has_shift : !r.source.is_due);
+	is_good = ntohs(r.source.port) >= (ntohs(r.cport) < 1024 ? 512 : 1024) && r.source.proxy < 3 &&
+		  (r.source.proxy ? !r.has_shift : !r.source.is_due);
 	lvs_sync_begin(&m, data, sizeof(data));
 	WANT(lvs_sync_add(&m, &r));
 	lvs_sync_end(&m, 1, 0);
