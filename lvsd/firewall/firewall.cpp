@@ -6,6 +6,7 @@
 #include <linux/netfilter/nf_tables.h>
 
 #include <algorithm>
+#include <bit>
 #include <climits>
 #include <tuple>
 
@@ -166,6 +167,7 @@ struct Passage {
     std::uint32_t hook = 0;
     Packet packet;
     int first = INT_MIN, last = INT_MAX;
+    bool skips_nat = false;
 };
 
 Packet with_ends(Packet packet, const End& source, const End& destination) {
@@ -181,8 +183,9 @@ Packet with_states(Packet packet, std::uint32_t states) {
 
 class Traversal {
 public:
-    // `states`: the conntrack state in which the packets reach IPVS.
-    Traversal(const Path& path, std::uint32_t states, std::uint16_t least_port) {
+    // `states`: the conntrack state in which the packets reach IPVS. `source`: of full NAT; absent: leave out
+    // the packets that have it.
+    Traversal(const Path& path, std::uint32_t states, std::uint16_t least_port, const std::optional<End>& source) {
         const auto* key = std::get_if<ipvs::AddressKey>(&path.service);
         const End client{.least_port = least_port};
         const End service = key != nullptr ? End{key->address.address, key->address.port} : End{};
@@ -196,10 +199,14 @@ public:
         if (path.forward == Forward::tun) {
             encapsulate(path, in.family);
         } else if (path.forward == Forward::fullnat) {
-            const End source{.least_port = 1024};
             const auto untracked = with_states(in, states == kEstablished ? states : kUntracked);
-            leave(with_ends(untracked, source, server));
-            arrive(with_ends(in, server, source), NF_INET_LOCAL_IN, kIpvsInput);
+            const auto first = passages_.size();
+            if (source) {
+                leave(with_ends(untracked, *source, server));
+                arrive(with_ends(in, server, *source), NF_INET_LOCAL_IN, kIpvsInput);
+            }
+            for (auto at = first; at < passages_.size(); ++at)
+                passages_[at].skips_nat = !path.sources.empty();  // ipvs/kmod/packet/claim.c
             leave(with_ends(untracked, service, client));
         } else if (path.forward == Forward::nat) {
             leave(with_ends(out, client, server));
@@ -265,7 +272,7 @@ Culprit blocker_in(const BaseChain& base, const Passage& passage) {
                                                                                : base.follow(passage.packet).blocker;
     // A chain for NAT sees the first packet of an entry. The module notices by itself which flows it translates.
     const bool sees_all = passage.hook == NF_INET_PRE_ROUTING && (passage.packet.states & kNew) != 0;
-    if (!sees_all) return {};
+    if (!sees_all || passage.skips_nat) return {};
     const auto outcome = base.follow(passage.packet);
     return outcome.passes ? outcome.blocker : outcome.translation;
 }
@@ -289,54 +296,102 @@ Judgement judge_passage(const Ruleset& ruleset, const Passage& passage) {
     return out;
 }
 
-Judgement judge_clients(const Ruleset& ruleset, Tracking tracking, const Path& path, std::uint16_t least_port) {
-    Judgement out{.least_port = least_port};
-    for (const auto states : {states_of(path, tracking), kUntracked}) {
-        const Traversal traversal(path, states, least_port);
-        for (const auto& passage : traversal.passages()) {
-            merge(out, judge_passage(ruleset, passage));
-            if (!out.blocker.empty()) return out;
-        }
-        if (tracking.is_on || !ruleset.has_notrack) break;
-    }
-    return out;
-}
-
 // Whether any segment of a TCP connection that passes the rules shows that all others would.
-bool treats_segments_alike(const Ruleset& ruleset, const Path& path, std::uint16_t least_port) {
-    const Traversal traversal(path, kNew | kInvalid | (ruleset.has_notrack ? kUntracked : 0), least_port);
+bool treats_segments_alike(const Ruleset& ruleset, const Path& path, std::uint16_t least_port,
+                           const std::optional<End>& source) {
+    const Traversal traversal(path, kNew | kInvalid | (ruleset.has_notrack ? kUntracked : 0), least_port, source);
     for (auto passage : traversal.passages()) {
         passage.packet.has_any_flags = true;
         for (const auto& base : chains_at(ruleset, passage.hook, passage.packet.family)) {
             if (blocker_in(base, passage).rule != nullptr) return false;
             // Invalid segments skip such a chain.
-            const bool sees_some = base.chain.is_nat && passage.hook == NF_INET_PRE_ROUTING;
+            const bool sees_some = base.chain.is_nat && passage.hook == NF_INET_PRE_ROUTING && !passage.skips_nat;
             if (sees_some && base.follow(passage.packet).ends) return false;
         }
     }
     return true;
 }
 
+Judgement judge_clients(const Ruleset& ruleset, Tracking tracking, const Path& path, std::uint16_t least_port,
+                        const std::optional<End>& source) {
+    Judgement out{.least_port = least_port};
+    for (const auto states : {states_of(path, tracking), kUntracked}) {
+        const Traversal traversal(path, states, least_port, source);
+        for (const auto& passage : traversal.passages()) {
+            merge(out, judge_passage(ruleset, passage));
+            if (!out.blocker.empty()) return out;
+        }
+        if (tracking.is_on || !ruleset.has_notrack) break;
+    }
+    const auto* key = std::get_if<ipvs::AddressKey>(&path.service);
+    if (key == nullptr || key->protocol == Protocol::tcp)
+        out.is_steady_only = tracking.is_on || !treats_segments_alike(ruleset, path, least_port, source);
+    return out;
+}
+
+// A rule for a port of the director also matches the replies to that source port. Halves the ports of `source` until
+// the blocks with such rules are found. Their flows take the whole stack, unless they are more than a quarter.
+void judge_source(const Ruleset& ruleset, Tracking tracking, const Path& path, End source, Judgement& out) {
+    constexpr int kBlock = 1024, kLeastBlocks = 48;
+    if (!out.blocker.empty()) return;
+    const auto part = judge_clients(ruleset, tracking, path, out.least_port, source);
+    // Few flows have a port of the first block. A rule for the SYNs of SSH must not slow the others down.
+    const bool slows_others = source.port == 0 && part.is_steady_only && !out.is_steady_only;
+    if (part.blocker.empty() && !slows_others) return merge(out, part);
+    if (source.open_bits < kBlock) {
+        out.source_ports &= ~(std::uint64_t{1} << (source.port / kBlock));
+        if (std::popcount(out.source_ports) < kLeastBlocks) out.blocker = part.blocker;
+        return;
+    }
+    source.open_bits = static_cast<std::uint16_t>(source.open_bits / 2);
+    judge_source(ruleset, tracking, path, source, out);
+    source.port = static_cast<std::uint16_t>(source.port + source.open_bits + 1);
+    judge_source(ruleset, tracking, path, source, out);
+}
+
+// The result points into `arrival`.
+Packet packet_of(const Ruleset& ruleset, const Arrival& arrival) {
+    const auto state = arrival.is_established ? kEstablished : arrival.is_invalid ? kInvalid : kNew;
+    return {.family = arrival.family,
+            .protocol = arrival.protocol,
+            .source = {arrival.source, arrival.source_port},
+            .destination = {arrival.destination, arrival.port},
+            .states = ruleset.has_notrack && (state == kNew || arrival.is_for_ipvs) ? state | kUntracked : state,
+            .is_syn = state == kNew,
+            .may_have_mark = true,
+            .interface = arrival.interface,
+            .interface_index = arrival.interface_index,
+            .out_interface = arrival.out_interface,
+            .out_interface_index = arrival.out_interface_index,
+            .may_be_translated = arrival.is_established};
+}
+
 }  // namespace
 
 std::optional<std::string> dropping_chain(const Ruleset& ruleset, const Arrival& arrival) {
-    const auto first_states = ruleset.has_notrack ? kNew | kUntracked : kNew;
-    const Packet packet{.family = arrival.family,
-                        .protocol = arrival.protocol,
-                        .source = {arrival.source},
-                        .destination = {arrival.destination, arrival.port},
-                        .states = arrival.is_invalid ? kInvalid : first_states,
-                        .is_syn = !arrival.is_invalid,
-                        .may_have_mark = true,
-                        .interface = arrival.interface,
-                        .interface_index = arrival.interface_index};
-    if (!arrival.is_invalid)  // NAT needs an entry of conntrack
+    const auto packet = packet_of(ruleset, arrival);
+    if ((packet.states & kNew) != 0 && !arrival.is_forwarded)  // NAT needs a new entry of conntrack
         for (const auto& base : chains_at(ruleset, NF_INET_PRE_ROUTING, packet.family))
             if (base.chain.is_nat && base.follow(packet).translation.rule != nullptr) return std::nullopt;
     const auto hook = arrival.is_forwarded ? NF_INET_FORWARD : NF_INET_LOCAL_IN;
-    for (const auto& base : chains_at(ruleset, hook, packet.family))
-        if (!base.chain.is_nat && !base.follow(packet).passes)
+    for (const auto& base : chains_at(ruleset, hook, packet.family)) {
+        if (base.chain.is_nat || (arrival.is_for_ipvs && base.chain.priority >= kIpvsInput)) continue;
+        if (!base.follow(packet).passes)
             return printable(fmt::format("{} {} {}", base.family, base.table_name, base.name));
+    }
+    return std::nullopt;
+}
+
+std::optional<std::string> redirecting_rule(const Ruleset& ruleset, const Arrival& arrival) {
+    if (ruleset.has_notrack) return std::nullopt;
+    auto packet = packet_of(ruleset, arrival);
+    packet.is_for_this_host = true;
+    for (const auto& base : chains_at(ruleset, NF_INET_PRE_ROUTING, packet.family)) {
+        const auto outcome = base.chain.is_nat ? base.follow(packet) : Outcome{};
+        if (const auto& found = outcome.translation; !outcome.passes && found.rule != nullptr)
+            return printable(
+                fmt::format("{} {} {} handle {}", base.family, base.table_name, found.chain, found.rule->handle));
+    }
     return std::nullopt;
 }
 
@@ -347,7 +402,7 @@ std::vector<Path> paths_of(const ipvs::Table& table, const ipvs::Owned& owned) {
         for (const auto& [server, dest] : service.dests)
             out.push_back({key, server.address,
                            dest.settings.sources.empty() ? dest.settings.forward : model::Forward::fullnat,
-                           dest.settings.tunnel.type, dest.settings.tunnel.port});
+                           dest.settings.tunnel.type, dest.settings.tunnel.port, dest.settings.sources});
     }
     return out;
 }
@@ -355,6 +410,7 @@ std::vector<Path> paths_of(const ipvs::Table& table, const ipvs::Owned& owned) {
 void merge(Judgement& into, const Judgement& other) {
     if (into.blocker.empty()) into.blocker = other.blocker;
     into.least_port = std::max(into.least_port, other.least_port);
+    into.source_ports &= other.source_ports;
     into.skips_counters |= other.skips_counters;
     into.is_steady_only |= other.is_steady_only;
 }
@@ -366,12 +422,13 @@ Judgement judge(const Ruleset& ruleset, Tracking tracking, const Path& path) {
     if (tracking.is_on && (!model::is_nat(path.forward) || (key != nullptr && key->protocol == Protocol::sctp)))
         return {"net.ipv4.vs.conntrack is 1, and then only TCP and UDP with NAT can use it"};
     Judgement out;
+    const auto any_source = path.sources.empty() ? std::optional(End{.least_port = 1024}) : std::nullopt;
     for (const auto least_port : std::array<std::uint16_t, 3>{1, 1024, 32768}) {
-        out = judge_clients(ruleset, tracking, path, least_port);
+        out = judge_clients(ruleset, tracking, path, least_port, any_source);
         if (out.blocker.empty()) break;
     }
-    if (out.blocker.empty() && (key == nullptr || key->protocol == Protocol::tcp))
-        out.is_steady_only = tracking.is_on || !treats_segments_alike(ruleset, path, out.least_port);
+    for (const auto& source : path.sources)
+        judge_source(ruleset, tracking, path, {.address = source, .open_bits = UINT16_MAX}, out);
     return out;
 }
 

@@ -26,7 +26,7 @@ namespace lvs::firewall {
 
 struct Ruleset;
 
-// A packet from another host that belongs to no tracked connection.
+// A packet from another host.
 struct Arrival {
     Family family = Family::ipv4;
     std::uint8_t protocol = 0;                         // IPPROTO_*
@@ -36,10 +36,17 @@ struct Arrival {
     std::uint32_t interface_index = 0;                 // 0: unknown
     bool is_invalid = false;                           // its conntrack state; false: "new", and with TCP it is a SYN
     bool is_forwarded = false;                         // it passes the hook "forward" instead of "input"
+    bool is_established = false;                       // its conntrack state, in place of the two above
+    std::uint16_t source_port = 0;                     // 0: unknown
+    std::string out_interface{};                       // if it is forwarded; empty: any except lo
+    std::uint32_t out_interface_index = 0;
+    bool is_for_ipvs = false;  // so the chains behind IPVS do not see it like this
 };
 // The base chain that surely drops the packet, as nft(8) names it: "inet filter input". Nothing: the packet can pass, NAT
 // can redirect it, or it can reach an expression that lvsd does not know.
 [[nodiscard]] std::optional<std::string> dropping_chain(const Ruleset& ruleset, const Arrival& arrival);
+// The rule whose NAT surely redirects a new packet for this host: "ip nat DOCKER handle 7".
+[[nodiscard]] std::optional<std::string> redirecting_rule(const Ruleset& ruleset, const Arrival& arrival);
 
 // The sysctls that decide the conntrack state of the packets.
 struct Tracking {
@@ -54,6 +61,7 @@ struct Path {
     model::Forward forward = model::Forward::nat;
     model::TunnelType tunnel = model::TunnelType::ipip;
     std::uint16_t tunnel_port = 0;
+    std::vector<IpAddress> sources{};  // with full NAT; empty: any address, with any port from 1024 on
     friend auto operator<=>(const Path&, const Path&) = default;
 };
 // The paths of the owned services, in the order of the table.
@@ -64,6 +72,8 @@ struct Judgement {
     std::uint16_t least_port = 1;  // this holds for clients with this port or a higher one
     bool skips_counters = false;   // the packets pass rules of iptables, whose counters will miss them
     bool is_steady_only = false;  // the rules can tell the handshake or the end of TCP from the rest, and must see them
+    // With Path::sources, it holds for these source ports. Bit n stands for the 1,024 ports from 1024 * n on.
+    std::uint64_t source_ports = UINT64_MAX;
     friend bool operator==(const Judgement&, const Judgement&) = default;
 };
 using Judgements = std::map<ipvs::ServiceKey, Judgement>;

@@ -4,6 +4,7 @@
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nf_tables.h>
+#include <linux/rtnetlink.h>
 
 #include <algorithm>
 #include <array>
@@ -41,7 +42,7 @@ public:
         if (is_notrack(expression)) return;
         if (name == "match") return read_match(data, packet_, out_);
         if (name == "target") return read_target(data, out_);
-        if (name == "fib") return store(data.number(NFTA_FIB_DREG), Value::by_flow(kRegister));
+        if (name == "fib") return fib(data);
         if (name == "rt") return store(data.number(NFTA_RT_DREG), Value::by_flow(kRegister));
         if (name == "numgen") return store(data.number(NFTA_NG_DREG), Value::by_packet(4));
         if (name == "log") return out_.add_effect(kLogs);
@@ -162,15 +163,25 @@ private:
         return packet_.protocol == 0 || protocol == packet_.protocol;
     }
 
+    void fib(const Attributes& data) {
+        const bool is_local = packet_.is_for_this_host && data.number(NFTA_FIB_RESULT) == NFT_FIB_RESULT_ADDRTYPE &&
+                              data.number(NFTA_FIB_FLAGS) == NFTA_FIB_F_DADDR;
+        store(data.number(NFTA_FIB_DREG), is_local ? Value::of_host(RTN_LOCAL) : Value::by_flow(kRegister));
+    }
+
+    static Value name_value(std::string_view interface) {
+        Bytes name(kRegister);
+        std::ranges::copy(interface.substr(0, kRegister), name.begin());
+        return Value::of(name);
+    }
+
     // A packet never comes from the loopback device or leads to it.
     [[nodiscard]] Value meta_value(std::uint32_t key) const {
         const bool is_v4 = packet_.family == Family::ipv4;
         if (key == NFT_META_IIF && packet_.interface_index != 0) return Value::of_host(packet_.interface_index);
-        if (key == NFT_META_IIFNAME && !packet_.interface.empty()) {
-            Bytes name(kRegister);
-            std::ranges::copy(packet_.interface.substr(0, kRegister), name.begin());
-            return Value::of(name);
-        }
+        if (key == NFT_META_IIFNAME && !packet_.interface.empty()) return name_value(packet_.interface);
+        if (key == NFT_META_OIF && packet_.out_interface_index != 0) return Value::of_host(packet_.out_interface_index);
+        if (key == NFT_META_OIFNAME && !packet_.out_interface.empty()) return name_value(packet_.out_interface);
         switch (key) {
             case NFT_META_NFPROTO:
                 return Value::of(Bytes{is_v4 ? std::uint8_t{NFPROTO_IPV4} : std::uint8_t{NFPROTO_IPV6}});
@@ -219,8 +230,9 @@ private:
             return store(
                 to, Value::of_host(packet_.states, std::has_single_bit(packet_.states) ? 0 : packet_.states, true));
         out_.add_test(has_entry);
-        // The module does not offload a flow that conntrack translates, and dropping_chain() does not judge one.
-        if (key == NFT_CT_STATUS) return store(to, Value::of_host(0, ~std::uint32_t{IPS_NAT_MASK}));
+        // The module does not offload a flow that conntrack translates.
+        if (key == NFT_CT_STATUS && !packet_.may_be_translated)
+            return store(to, Value::of_host(0, ~std::uint32_t{IPS_NAT_MASK}));
         const bool varies = key == NFT_CT_PKTS || key == NFT_CT_BYTES || key == NFT_CT_AVGPKT ||
                             key == NFT_CT_EXPIRATION || key >= NFT_CT_ID;
         store(to, varies ? Value::by_packet(kRegister) : Value::by_flow(kRegister));

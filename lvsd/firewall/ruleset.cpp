@@ -166,6 +166,16 @@ void Ruleset::add_rule(std::uint8_t family, const Attributes& message) {
     table->chains[std::string(message.text(NFTA_RULE_CHAIN))].rules.push_back(std::move(rule));
 }
 
+bool Ruleset::covers_elements(std::uint8_t family, const Attributes& message) const {
+    const auto table = tables.find({family, std::string(message.text(NFTA_SET_ELEM_LIST_TABLE))});
+    if (table == tables.end()) return true;  // another family; a new table has a notification of its own
+    const auto found = table->second.sets.find(message.text(NFTA_SET_ELEM_LIST_SET));
+    if (found == table->second.sets.end() || !found->second.is_open || found->second.has_verdicts) return false;
+    auto set = found->second;
+    add_elements(set, message);
+    return set.counts == found->second.counts && set.limits == found->second.limits;
+}
+
 // Until join_intervals(), the end of an interval has only `last`, which is the first key behind it.
 void add_elements(Set& set, const Attributes& message) {
     for (const auto& each : message.list(NFTA_SET_ELEM_LIST_ELEMENTS)) {

@@ -101,6 +101,9 @@ struct Ruleset {
     void add_chain(std::uint8_t family, const Attributes& message);
     void add_set(std::uint8_t family, const Attributes& message);
     void add_rule(std::uint8_t family, const Attributes& message);
+
+    // Whether it still describes the firewall after the elements of `message` were added or removed.
+    [[nodiscard]] bool covers_elements(std::uint8_t family, const Attributes& message) const;
 };
 void add_elements(Set& set, const Attributes& message);
 // Call it after the last element. The kernel lists the start and the end of an interval as two elements.

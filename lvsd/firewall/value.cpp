@@ -11,6 +11,15 @@ Bytes port_bytes(std::uint16_t port) {
     return {static_cast<std::uint8_t>(port >> 8U), static_cast<std::uint8_t>(port)};
 }
 
+Value port_value(const End& end) {
+    if (end.port == 0 && end.open_bits == 0) return Value::by_flow(2);
+    auto out = Value::of(port_bytes(end.port));
+    const auto open = port_bytes(end.open_bits);
+    for (std::size_t at = 0; at < open.size(); ++at)
+        out.octets[at].unknown = open[at];
+    return out;
+}
+
 void place(Value& header, std::size_t offset, const Value& field) {
     std::ranges::copy(field.octets, header.octets.begin() + static_cast<std::ptrdiff_t>(offset));
 }
@@ -98,7 +107,7 @@ Value Packet::transport_header(std::size_t offset, std::size_t size) const {
     if (protocol != 0 && protocol != kTcp && protocol != kUdp && protocol != kSctp) return Value::by_packet(size);
     auto header = Value::by_packet(14);
     for (const auto* end : {&source, &destination})
-        place(header, end == &source ? 0 : 2, end->port == 0 ? Value::by_flow(2) : Value::of(port_bytes(end->port)));
+        place(header, end == &source ? 0 : 2, port_value(*end));
     if (protocol == kTcp && !has_any_flags)
         header.octets[13] = {is_syn ? kSyn : kAck, static_cast<std::uint8_t>(~(kAck | kSynFinRst)), true};
     auto out = part_of(header, offset, size);

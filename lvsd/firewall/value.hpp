@@ -48,6 +48,7 @@ struct End {
     std::optional<IpAddress> address{};
     std::uint16_t port = 0;  // 0: unknown
     std::uint16_t least_port = 0;
+    std::uint16_t open_bits = 0;  // if not 0, only these bits of `port` are unknown
 };
 
 // The bits of `ct state`.
@@ -64,6 +65,10 @@ struct Packet {
     bool may_have_mark = false;
     std::string_view interface {};      // the incoming one; empty: any except lo
     std::uint32_t interface_index = 0;  // 0: likewise
+    std::string_view out_interface{};   // the same for the outgoing one
+    std::uint32_t out_interface_index = 0;
+    bool is_for_this_host = false;   // false: unknown
+    bool may_be_translated = false;  // by the NAT of conntrack
 
     [[nodiscard]] Value protocol_value() const;
     [[nodiscard]] Value network_header(std::size_t offset, std::size_t size) const;

@@ -3,6 +3,7 @@
 // The matches and targets of iptables, which iptables-nft puts into rules of nftables with their binary arguments.
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables_compat.h>
+#include <linux/netfilter/xt_addrtype.h>
 #include <linux/netfilter/xt_conntrack.h>
 #include <linux/netfilter/xt_multiport.h>
 #include <linux/netfilter/xt_set.h>
@@ -71,11 +72,18 @@ Match match_multiport(const Packet& packet, const xt_multiport_v1& info) {
 Match match_conntrack(const Packet& packet, const xt_conntrack_mtinfo2& info) {
     const std::uint32_t states = (info.state_mask & ~kUntracked & 0xffU) |
                                  ((info.state_mask & XT_CONNTRACK_STATE_UNTRACKED) != 0 ? kUntracked : 0);
+    if (packet.may_be_translated && (info.state_mask & (XT_CONNTRACK_STATE_SNAT | XT_CONNTRACK_STATE_DNAT)) != 0)
+        return Match::by_flow;
     auto out = Match::yes;
     if ((info.match_flags & XT_CONNTRACK_STATE) != 0)
         out = inverted(packet.has_state(states), (info.invert_flags & XT_CONNTRACK_STATE) != 0);
     if ((info.match_flags & ~(XT_CONNTRACK_STATE | XT_CONNTRACK_STATE_ALIAS)) == 0) return out;
     return both(out, (info.match_flags & XT_CONNTRACK_EXPIRES) != 0 ? Match::by_packet : Match::by_flow);
+}
+
+Match match_addrtype(const Packet& packet, const xt_addrtype_info_v1& info) {
+    const bool asks_for_local = info.source == 0 && info.dest == XT_ADDRTYPE_LOCAL && info.flags == 0;
+    return packet.is_for_this_host && asks_for_local ? Match::yes : Match::by_flow;
 }
 
 // Nothing: the match is not a plain test.
@@ -88,6 +96,7 @@ std::optional<Match> test_of(std::string_view name, const Attributes& data, cons
     if (name == "state" && revision == 0) return packet.has_state(info_of<xt_state_info>(data).statemask);
     if (name == "conntrack" && (revision == 2 || revision == 3))
         return match_conntrack(packet, info_of<xt_conntrack_mtinfo2>(data));
+    if (name == "addrtype" && revision == 1) return match_addrtype(packet, info_of<xt_addrtype_info_v1>(data));
     if (is_among(name, "rt frag hbh dst")) return Match::no;  // extension headers
     if (is_among(name, "addrtype connmark devgroup iprange mark owner physdev pkttype policy rpfilter"))
         return Match::by_flow;

@@ -64,6 +64,26 @@ Result<Ruleset> read_nftables() {
     return out;
 }
 
+Changes::Kind Changes::read(const Ruleset& ruleset) {
+    constexpr int kMaxDatagrams = 8192;
+    if (!socket_.is_open()) {
+        if (!socket_.open({.protocol = NETLINK_NETFILTER, .groups = {NFNLGRP_NFTABLES}, .receive_queue = 1 << 20}))
+            socket_.release();
+        return Kind::rules;
+    }
+    auto out = Kind::none;
+    const auto reading = socket_.read(kMaxDatagrams, [&out, &ruleset](nlmsghdr& message) {
+        const auto type = NFNL_MSG_TYPE(message.nlmsg_type);
+        const auto body = netlink::view_of(message).subspan(sizeof message);
+        const bool has_elements =
+            (type == NFT_MSG_NEWSETELEM || type == NFT_MSG_DELSETELEM) && body.size() >= sizeof(nfgenmsg);
+        const bool is_covered =
+            has_elements && ruleset.covers_elements(body[0], Attributes(body.subspan(sizeof(nfgenmsg))));
+        out = std::max(out, is_covered || type == NFT_MSG_NEWGEN ? Kind::members : Kind::rules);
+    });
+    return reading.is_empty && !reading.lost && !reading.overrun ? out : Kind::rules;
+}
+
 std::set<Family> read_legacy_nat() {
     std::set<Family> out;
     for (const auto family : {Family::ipv4, Family::ipv6}) {

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "lvsd/firewall/ruleset.hpp"
+#include "lvsd/runtime/netlink.hpp"
 
 namespace lvs::firewall {
 
@@ -14,5 +15,17 @@ namespace lvs::firewall {
 [[nodiscard]] Result<Ruleset> read_nftables();
 // The families in which iptables-legacy has the table "nat".
 [[nodiscard]] std::set<Family> read_legacy_nat();
+
+// The notifications of nftables. They show when a ruleset need not be read again: a large blocklist has only got or lost
+// members. Needs CAP_NET_ADMIN.
+class Changes {
+public:
+    enum class Kind : std::uint8_t { none, members, rules };
+    // The changes since the last call; `rules` also if they are not known. Call it before each read_nftables(), too.
+    [[nodiscard]] Kind read(const Ruleset& ruleset);
+
+private:
+    netlink::Socket socket_;
+};
 
 }  // namespace lvs::firewall

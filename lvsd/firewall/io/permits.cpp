@@ -37,21 +37,24 @@ public:
             return {.judgements = Judgements(), .has_no_firewall = state.has_value()};
         }
         auto legacy_nat = read_legacy_nat();
-        if (!ruleset_ || state->serial != state_.serial || ruleset_->legacy_nat != legacy_nat) {
+        const bool is_current = ruleset_ && state->serial == state_.serial && ruleset_->legacy_nat == legacy_nat;
+        if (is_current && !has_new_servers && std::ranges::equal(paths, judged_, {}, {}, &Judged::value_type::first))
+            return {};
+        if (!is_current && !(has_only_new_members(*state) && ruleset_->legacy_nat == legacy_nat)) {
             forget();
             auto read = read_nftables();
             if (!read) return failure(paths, read.error());
             read->legacy_nat = std::move(legacy_nat);
             ruleset_ = std::move(*read);
-            state_ = *state;
-        } else if (!has_new_servers && std::ranges::equal(paths, judged_, {}, {}, &Judged::value_type::first)) {
-            return {};
         }
+        state_ = *state;
         auto judgements = update(paths);
         const int error = send_permits(paths, judgements);
+        was_stale_ = error == ESTALE;
         if (error == 0) return {.judgements = std::move(judgements)};
+        if (was_stale_) return {.is_stale = true};
         forget();
-        return error == ESTALE ? Round{.is_stale = true} : failure(paths, fail_errno(error, "give permits").error());
+        return failure(paths, fail_errno(error, "give permits").error());
     }
 
 private:
@@ -63,6 +66,21 @@ private:
     void forget() {
         ruleset_.reset();
         judged_.clear();
+    }
+
+    // A transaction ends with a notification of its own, which raises the serial number once more. So a permit does not
+    // outlive a change whose notification comes after this call. A stale round may have read the notifications already.
+    bool has_only_new_members(const State& state) {
+        const auto kind = ruleset_ ? changes_.read(*ruleset_) : changes_.read({});
+        const bool is_explained = kind == Changes::Kind::members || (kind == Changes::Kind::none && was_stale_);
+        return ruleset_ && state.flags == state_.flags && is_explained;
+    }
+
+    // An older module applies a permit to every source address and port.
+    [[nodiscard]] bool knows_sources() const { return (state_.flags & LVSD_IPVS_FIREWALL_SOURCES) != 0; }
+    [[nodiscard]] Path as_permitted(Path path) const {
+        if (!knows_sources()) path.sources.clear();
+        return path;
     }
 
     static Round failure(const std::vector<Path>& paths, const Error& error) {
@@ -103,7 +121,7 @@ private:
         for (const auto& path : paths) {
             judged_.insert(before.extract(path));
             const auto [found, is_new] = judged_.try_emplace(path);
-            if (is_new) found->second = judge(*ruleset_, tracking, path);
+            if (is_new) found->second = judge(*ruleset_, tracking, as_permitted(path));
             merge(out[path.service], found->second);
         }
         return out;
@@ -122,6 +140,8 @@ private:
         codec::put_key(out, path.service);
         out.end(service);
         out.bytes(LVSD_IPVS_ATTR_PERMIT, &permit, sizeof permit);
+        if (knows_sources())
+            out.bytes(LVSD_IPVS_ATTR_PERMIT_PORTS, &judgement.source_ports, sizeof judgement.source_ports);
         const auto server = out.begin(LVSD_IPVS_ATTR_SERVER);
         codec::put_dest_key(out, {path.server});
         out.end(server);
@@ -143,7 +163,9 @@ private:
     }
 
     std::uint16_t family_ = 0;
-    State state_;  // as it was before `ruleset_` was read
+    Changes changes_;
+    bool was_stale_ = false;
+    State state_;  // as it was before `ruleset_` was read or confirmed
     std::optional<Ruleset> ruleset_;
     Judged judged_;  // these paths have their permits
 };

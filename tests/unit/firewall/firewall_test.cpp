@@ -183,6 +183,39 @@ TEST_F(Firewall, SeesWhatSetsDo) {
     EXPECT_THAT(blocker(), HasSubstr("can count"));
 }
 
+TEST_F(Firewall, LeavesOutTheSourcePortsThatARuleNames) {
+    auto path = path_of(Forward::fullnat);
+    path.sources = {*IpAddress::parse("10.0.0.1")};
+    chain("input", "tcp dport { 22, 9100 } counter accept");
+    EXPECT_EQ(judge(ruleset, {}, path), (Judgement{.source_ports = ~std::uint64_t{0x101}}));
+    chain("input", "ip daddr 10.0.0.1 tcp sport 8080 accept; tcp dport 2222 counter");
+    EXPECT_EQ(judge(ruleset, {}, path), Judgement{});
+    path.sources.push_back(*IpAddress::parse("10.0.0.5"));
+    EXPECT_EQ(judge(ruleset, {}, path).source_ports, ~std::uint64_t{4});
+    chain("input", "tcp dport 22 tcp flags syn counter");
+    EXPECT_EQ(judge(ruleset, {}, path), (Judgement{.source_ports = ~std::uint64_t{1}}));
+    chain("input", "tcp dport > 30000 counter");
+    EXPECT_THAT(blocker(path), HasSubstr("can count"));
+}
+
+TEST_F(Firewall, NeedsNoNewReadingForAMemberOfAnOpenSet) {
+    chain("input", "tcp dport 22 add @open { ip saddr }",
+          "set open { type ipv4_addr; flags dynamic; }; set few { type ipv4_addr; }");
+    Changes changes;
+    EXPECT_EQ(changes.read(ruleset), Changes::Kind::rules);
+    EXPECT_EQ(changes.read(ruleset), Changes::Kind::none);
+    const auto after = [&](const std::string& command) {
+        const auto before = ruleset;
+        load("nft '" + command + "'");
+        return changes.read(before);
+    };
+    EXPECT_EQ(after("add element inet t open { 10.1.1.1 }"), Changes::Kind::members);
+    EXPECT_EQ(after("delete element inet t open { 10.1.1.1 }"), Changes::Kind::members);
+    EXPECT_EQ(after("add element inet t open { 10.1.1.2 counter }"), Changes::Kind::rules);
+    EXPECT_EQ(after("add element inet t few { 10.1.1.1 }"), Changes::Kind::rules);
+    EXPECT_EQ(after("add rule inet t c counter; add element inet t open { 10.1.1.3 }"), Changes::Kind::rules);
+}
+
 TEST_F(Firewall, KnowsTheConntrackStateInEachHook) {
     chain("input", "ct state established accept; counter");
     EXPECT_THAT(blocker(), HasSubstr("can count")) << "without an entry, each packet is new";
