@@ -34,6 +34,7 @@ struct Arguments {
     bool check = false;
     lvs::director::CheckToRun run_check;
     bool strict = false;
+    bool lenient = false;
     bool print_effective = false;
     bool print_schema = false;
     bool print_manual = false;
@@ -75,6 +76,8 @@ void declare(CLI::App& cli, Arguments& arguments) {
         ->type_name("NAME");
     auto* check = cli.add_flag("--check", arguments.check, "check the configuration and exit: 0 valid, 1 invalid");
     cli.add_flag("--json", arguments.json, "with --check: print the result as JSON")->needs(check);
+    cli.add_flag("--lenient", arguments.lenient, "with --check: only warn if this machine keeps clients from a service")
+        ->needs(check);
     cli.add_flag("--strict", arguments.strict, "with --check: exit with 1 also if there are warnings")->needs(check);
     auto* run_check = cli.add_option("--run-check", arguments.run_check.server,
                                      "run the health check of this server once and exit: 0 passed, 1 failed")
@@ -144,6 +147,16 @@ void print_check(const std::string& path, const lvs::config::Loaded& loaded) {
     fmt::print("{}\n", boost::json::serialize(out));
 }
 
+// Adds the faults of this machine to `loaded`, and returns the hints.
+std::vector<std::string> check_machine(const Arguments& arguments, lvs::config::Loaded& loaded) {
+    const auto report = lvs::director::run_preflight(loaded, arguments.options);
+    loaded.warnings.insert(loaded.warnings.end(), report.warnings.begin(), report.warnings.end());
+    auto& list = arguments.lenient ? loaded.warnings : loaded.diagnostics;
+    list.insert(list.end(), report.obstacles.begin(), report.obstacles.end());
+    if (!loaded.diagnostics.empty()) loaded.config.reset();
+    return report.hints;
+}
+
 int check_status(const Arguments& arguments, const lvs::config::Loaded& loaded) {
     return loaded.config && (!arguments.strict || loaded.warnings.empty()) ? 0 : 1;
 }
@@ -193,9 +206,7 @@ int run(const Arguments& arguments) {
         print_diagnostics(loaded);
         return kUsage;
     }
-    if (loaded.config && arguments.check)
-        for (auto& warning : lvs::director::preflight_warnings(loaded, arguments.options))
-            loaded.warnings.push_back(std::move(warning));
+    const auto hints = loaded.config && arguments.check ? check_machine(arguments, loaded) : std::vector<std::string>();
     if (arguments.check && arguments.json) {
         print_check(arguments.options.config_path, loaded);
         return check_status(arguments, loaded);
@@ -211,6 +222,8 @@ int run(const Arguments& arguments) {
     if (arguments.check) {
         fmt::print("{}: valid; virtual routers: {}, virtual services: {}\n", arguments.options.config_path,
                    loaded.config->routers.size(), loaded.config->services.size());
+        for (const auto& hint : hints)
+            fmt::print("hint: {}\n", hint);
         return check_status(arguments, loaded);
     }
     return run_daemon(arguments, std::move(loaded));

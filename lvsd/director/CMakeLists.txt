@@ -27,7 +27,8 @@ lvs_library(lvs_director_io io/change_backlog.cpp io/checker_status.cpp io/confi
     tls/io/acme_client.cpp io/drivers/certificates.cpp io/drivers/checks.cpp io/drivers/checks_via_service.cpp
     io/drivers/config_file_watch.cpp io/drivers/conn_sync.cpp io/drivers/exports.cpp io/drivers/host.cpp
     io/drivers/kernel.cpp io/drivers/notifier.cpp io/drivers/peer_channel.cpp io/drivers/routers.cpp
-    io/drivers/neighbor_prober.cpp io/drivers/sessions.cpp io/drivers/stale_neighbors.cpp io/run_check.cpp
+    io/drivers/neighbor_prober.cpp io/drivers/obstacle_watch.cpp
+    io/drivers/sessions.cpp io/drivers/stale_neighbors.cpp io/run_check.cpp
     io/drivers/cluster_files.cpp io/drivers/state_file.cpp io/drivers/trackers.cpp io/drivers/warden_client.cpp)
 target_link_libraries(lvs_director_io PUBLIC lvs_director lvs_metrics_io lvs_dbus lvs_runtime lvs_peers_io
     lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io lvs_firewall_io lvs_cluster_io lvs_witness_client)

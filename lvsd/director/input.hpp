@@ -20,6 +20,7 @@
 #include "lvsd/model/grants.hpp"
 #include "lvsd/peers/stance.hpp"
 #include "lvsd/peers/vote.hpp"
+#include "lvsd/preflight/obstacles.hpp"
 #include "lvsd/proxy/move.hpp"
 #include "lvsd/runner/command.hpp"
 #include "lvsd/witness/exchange.hpp"
@@ -76,6 +77,7 @@ struct HostFacts {  // answers ReadHost
     bool forwards4 = true, forwards6 = true;
     LateBinding late{};
     FullNatFacts full_nat{};
+    preflight::Obstacles obstacles{};  // the total ones; after a reload they may name former services
     friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };
 struct TableFound {  // answers ReadTable; the table is empty if it cannot be read

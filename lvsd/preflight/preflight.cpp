@@ -27,6 +27,12 @@ std::string several(const std::string& first, std::size_t count) {
     return count < 2 ? first : fmt::format("{} and {} other{}", first, count - 1, count == 2 ? "" : "s");
 }
 
+constexpr const char* kMoreBuckets = "echo options ip_vs conn_tab_bits=20 > /etc/modprobe.d/ip_vs.conf  # then reboot";
+
+bool has_few_buckets(const model::Config& config, const HostFacts& facts) {
+    return facts.buckets != 0 && facts.buckets < (1U << 20U) && config.uses(model::Planes::ipvs);
+}
+
 class Preflight {
 public:
     Preflight(const model::Config& config, const HostFacts& facts, const std::string& path)
@@ -47,9 +53,12 @@ public:
         check_sync();
         check_clients();
         check_invalid();
-        check_responses();
         check_ftp();
         check_nat();
+        if (has_few_buckets(config_, facts_) && facts_.connections > 2 * facts_.buckets)
+            add(fmt::format("the kernel's IPVS module has {} connections in {} buckets, so each packet searches long",
+                            facts_.connections, facts_.buckets),
+                kMoreBuckets);
         return std::move(out_);
     }
 
@@ -295,36 +304,6 @@ private:
         }
     }
 
-    // With full NAT in our module, the responses are addressed to the director, and conntrack has seen no request.
-    void check_responses() {
-        constexpr std::uint16_t kSomePort = 20000;
-        if (!facts_.has_our_module || facts_.conntrack) return;
-        for (const auto& service : config_.services) {
-            if (service.runs_on(model::Planes::tcp)) continue;
-            const auto server =
-                std::ranges::find(service.servers, model::Forward::fullnat, &model::RealServer::forward);
-            if (server == service.servers.end() || server->address.address.family() != service.family) continue;
-            const std::string protocol(to_string(service.protocol));
-            const auto number = static_cast<std::uint8_t>(service.protocol);
-            const auto chain = dropping_chain(
-                {.family = service.family, .protocol = number, .port = kSomePort, .is_invalid = number == kTcp});
-            if (!chain) continue;
-            std::set<std::string> addresses, ports;
-            for (const auto& each : service.servers) {
-                addresses.insert(each.host.empty() ? to_string(each.address.address) : each.host);
-                ports.insert(each.follows_port || each.address.port == 0 ? "1-65535"
-                                                                         : std::to_string(each.address.port));
-            }
-            add(fmt::format(
-                    "[virtual_service.{}]: the firewall drops the responses of the servers (chain {}); with full NAT "
-                    "they are addressed to this director, and no `ct state` rule knows them",
-                    service.name, *chain),
-                fmt::format("nft insert rule {} {} saddr {{ {} }} {} sport {{ {} }} accept", *chain,
-                            service.family == Family::ipv4 ? "ip" : "ip6", fmt::join(addresses, ", "), protocol,
-                            fmt::join(ports, ", ")));
-        }
-    }
-
     // The interface on which the clients of a virtual address arrive. Empty: unknown, because a virtual MAC has a device
     // of its own, and an interface without a router can be a dummy.
     [[nodiscard]] std::string client_interface(const IpAddress& address) const {
@@ -378,35 +357,6 @@ private:
         }
     }
 
-    // The interface on which the responses of a server arrive. Empty: unknown, as with a virtual MAC.
-    [[nodiscard]] std::string server_interface(const IpAddress& address) const {
-        const auto found = facts_.nat_servers.find(address);
-        if (found == facts_.nat_servers.end()) return {};
-        for (const auto& router : config_.routers)
-            if (router.virtual_mac && router.interface == found->second) return {};
-        return found->second;
-    }
-
-    // Conntrack has not seen the SYN that a server answers. One server stands for its service.
-    void check_nat_responses() {
-        for (const auto& service : config_.services) {
-            if (!uses_nat(service) || service.protocol != model::Protocol::tcp) continue;
-            const auto server = std::ranges::find(service.servers, model::Forward::nat, &model::RealServer::forward);
-            if (server == service.servers.end()) continue;
-            firewall::Arrival response{
-                .family = service.family, .protocol = kTcp, .is_invalid = true, .is_forwarded = true};
-            if (server->host.empty()) response.source = server->address.address;
-            response.interface = server_interface(server->address.address);
-            const auto chain = dropping_chain(response);
-            if (!chain) continue;
-            return add(fmt::format("the firewall drops the responses of the real servers (chain {}), which have "
-                                   "`ct state invalid` while net.ipv4.vs.conntrack is 0; accept them, or set that "
-                                   "sysctl to 1 and accept established connections",
-                                   *chain),
-                       "sysctl -w net.ipv4.vs.conntrack=1");
-        }
-    }
-
     void check_nat() {
         const auto found = std::ranges::find_if(config_.services, uses_nat);
         if (found == config_.services.end()) return;
@@ -415,7 +365,6 @@ private:
             add("nftables has a flowtable and net.ipv4.vs.conntrack is 1: connections through IPVS can hang, because "
                 "their "
                 "packets bypass it; do not add the traffic of virtual services to the flowtable");
-        if (!facts_.conntrack) check_nat_responses();
     }
 
     void check_forwarding() {
@@ -480,6 +429,26 @@ std::string kube_proxy_flag(const model::Config& config) {
 std::vector<config::Diagnostic> host_warnings(const model::Config& config, const HostFacts& host_facts,
                                               const std::string& path) {
     return Preflight(config, host_facts, path).run();
+}
+
+std::vector<std::string> hints(const model::Config& config, const HostFacts& host_facts) {
+    constexpr std::uint64_t kDebianBuckets = 4096;
+    std::map<std::uint16_t, const char*> needs{
+        {53, "Unbound needs a higher `wait-limit`, and BIND one `cookie-secret`"},
+        {69, "a TFTP server must answer from its port 69"},
+        {123, "ntpsec must not limit the rate of the source address"}};
+    std::vector<std::string> out;
+    if (has_few_buckets(config, host_facts) && host_facts.buckets <= kDebianBuckets)
+        out.push_back(fmt::format("the kernel's IPVS module has only {} buckets, and is slow with more connections: {}",
+                                  host_facts.buckets, kMoreBuckets));
+    for (const auto& service : config.services)
+        for (const auto& server : service.servers) {
+            if (service.protocol != model::Protocol::udp || server.forward != model::Forward::fullnat) continue;
+            if (const auto need = needs.extract(server.address.port))
+                out.push_back(fmt::format("[virtual_service.{}]: with full NAT, {}; see fullnat.md", service.name,
+                                          need.mapped()));
+        }
+    return out;
 }
 
 void UnassignedAddresses::configure(const model::Config& config) {

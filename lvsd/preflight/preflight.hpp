@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Whether this machine lets a valid configuration work: its interfaces, its sysctls, its firewall. `lvsd --check` and
-// `lvsctl doctor` report the faults.
+// `lvsctl doctor` report the faults. obstacles.hpp has those that keep all clients from a service.
 #pragma once
 
 #include <map>
@@ -29,7 +29,7 @@ struct HostFacts {
     std::map<std::string, std::uint64_t> mtus{};     // by interface
     std::map<std::string, std::uint32_t> indexes{};  // by interface
     std::map<IpAddress, std::string> tunnels{};      // by server behind a tunnel: the interface that leads there
-    std::map<IpAddress, std::string> nat_servers{};  // likewise for servers with NAT, if only one does
+    std::uint64_t buckets = 0, connections = 0;      // in the kernel's own IPVS module; 0: it is not loaded
 };
 
 // The virtual addresses, and their interfaces.
@@ -43,6 +43,8 @@ inline constexpr const char* kKubeProxyDevice = "kube-ipvs0";
 // The warnings, with `path` as their file. Pure.
 [[nodiscard]] std::vector<config::Diagnostic> host_warnings(const model::Config& config, const HostFacts& host_facts,
                                                             const std::string& path);
+// Sentences about things that may be fine, so that they are no warnings. Pure.
+[[nodiscard]] std::vector<std::string> hints(const model::Config& config, const HostFacts& host_facts);
 
 // Finds, while lvsd runs, the services with an address that no virtual router and no interface has. Pure.
 class UnassignedAddresses {

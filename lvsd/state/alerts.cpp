@@ -254,7 +254,7 @@ private:
             check_role(service, server);
         }
         check_primaries(service);
-        check_answers(service);
+        if (service.state != ServiceState::down) check_answers(service);  // else the servers are not to blame
         if (is_starting) return;
         if (service.state >= ServiceState::sorry) return add_unserved(service, "", service.reason);
         if (service.is_active) check_weights(service);

@@ -19,6 +19,8 @@ constexpr std::string_view kNotReplicated = "overrides, configurations and certi
 constexpr std::array kCauses{
     CauseRow{Cause::listen, AlertKind::listen, "lvsd cannot listen for the clients of a service", "{0}",
              "ss -ltnp  # stop the program that has the port"},
+    CauseRow{Cause::obstacle, AlertKind::no_answers, "this director keeps the clients of {1} from its servers", "{0}",
+             "lvsd --check"},
     CauseRow{Cause::starting, AlertKind::starting, "lvsd is starting, and cannot show its services and routers yet",
              "it reads the kernel's table and looks up host names", "journalctl -u lvsd -n 20"},
     CauseRow{Cause::resuming, AlertKind::takeover_pending,

@@ -11,6 +11,7 @@ namespace lvs::state {
 // Alerts of the same severity have this order.
 enum class Cause : std::uint8_t {
     listen,
+    obstacle,  // subject: the service
     starting,
     resuming,
     no_lease,  // subject: the addresses

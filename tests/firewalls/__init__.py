@@ -33,6 +33,30 @@ def load(name: str, outside: str = "eth0", inside: str = "eth1", servers: str = 
     run(text + (f"insert rule {chain} ip daddr {forwarded} accept\n" if forwarded else ""), "nft", "-f", "-")
 
 
+def like_docker(node, port: int) -> None:
+    """Rules of the form that Docker makes for a container that publishes `port`. They are written by hand."""
+    rules = f"""*filter
+:FORWARD DROP
+:DOCKER -
+:DOCKER-USER -
+-A FORWARD -j DOCKER-USER
+-A FORWARD -o docker0 -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT
+-A FORWARD -o docker0 -j DOCKER
+-A FORWARD -i docker0 -j ACCEPT
+-A DOCKER -d 172.17.0.2 ! -i docker0 -o docker0 -p tcp --dport 80 -j ACCEPT
+COMMIT
+*nat
+:DOCKER -
+-A PREROUTING -m addrtype --dst-type LOCAL -j DOCKER
+-A POSTROUTING -s 172.17.0.0/16 ! -o docker0 -j MASQUERADE
+-A DOCKER -i docker0 -j RETURN
+-A DOCKER ! -i docker0 -p tcp --dport {port} -j DNAT --to-destination 172.17.0.2:80
+COMMIT
+"""
+    node.run(["sh", "-c", "ip link add docker0 up type bridge; ip address replace 172.17.0.1/16 dev docker0"])
+    node.in_namespace(lambda: subprocess.run(["iptables-nft-restore"], input=rules, text=True, check=True))
+
+
 class Lvsd:
     """lvsd with a TCP and a UDP service at port 80, named so, in a namespace that is no node of a cluster."""
 

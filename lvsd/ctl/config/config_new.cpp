@@ -87,7 +87,7 @@ int write_checked(const std::string& path, const std::string& text, bool replace
     const auto fresh = fmt::format("{}.new.{}", path, ::getpid());
     int result = create_file(fresh, text, 0644);
     if (result != kDone) return result;
-    const auto checked = run_lvsd({"--check", "--config", fresh});
+    const auto checked = run_lvsd({"--check", "--lenient", "--config", fresh});
     if (!checked.err.empty()) fmt::print(stderr, "{}\n", checked.err);
     if (checked.status != 0) result = report_failure("lvsd does not accept these answers, nothing was written");
     // link() fails if the file appeared meanwhile.

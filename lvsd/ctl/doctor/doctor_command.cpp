@@ -80,7 +80,7 @@ private:
 
     // An empty `director` is the host name.
     static bool check_file(CheckedFile& file, const std::string& director) {
-        const auto output = run_lvsd({"--check", "--json", "--config", file.path, "--name", director});
+        const auto output = run_lvsd({"--check", "--lenient", "--json", "--config", file.path, "--name", director});
         boost::system::error_code error;
         const auto report = json::parse(output.out, error);
         if (error || !report.is_object()) {

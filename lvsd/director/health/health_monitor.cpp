@@ -54,8 +54,22 @@ void HealthMonitor::update_self_check(Time now, const Observed& observed) {
         .checks_run = !observed.lacks_checker && !skipped_.leave_service_unserved(engine_),
         .forwards4 = host_.facts().forwards4,
         .forwards6 = host_.facts().forwards6,
-        .proxy_error = observed.proxy_error.empty() ? certificate_error_ : observed.proxy_error};
+        .proxy_error = observed.proxy_error.empty() ? certificate_error_ : observed.proxy_error,
+        .obstacle = fault_before_all()};
     if (self_check_.update(now, inputs)) out_.emit(now, self_check_event(self_check_.why()));
+}
+
+std::string HealthMonitor::fault_before(const std::string& service) const {
+    const auto found = host_.facts().obstacles.find(service);
+    return found != host_.facts().obstacles.end() && found->second.is_fault() ? found->second.text : "";
+}
+
+// All directors may have the same firewall. So one service with an obstacle must not withdraw the others.
+std::string HealthMonitor::fault_before_all() const {
+    const auto& services = engine_.config().services;
+    if (services.empty() || host_.facts().obstacles.size() < services.size()) return {};
+    const auto is_open = [this](const auto& service) { return fault_before(service.name).empty(); };
+    return std::ranges::any_of(services, is_open) ? "" : fault_before(services.front().name);
 }
 
 // Only the quorum counts: a sorry server is no reason to keep an address. While a service without quorum waits for
@@ -68,8 +82,10 @@ void HealthMonitor::derive_trackers() {
         const auto* service = tracker.kind == model::Tracker::Kind::service ? engine_.service(tracker.target) : nullptr;
         if (service == nullptr) continue;
         const auto is_starting = [](const auto& server) { return server.state == engine::ServerState::starting; };
-        if (service->has_quorum ||
-            !(config_.names().is_waiting() || std::ranges::any_of(service->servers, is_starting)))
+        if (const auto fault = fault_before(tracker.target); !fault.empty())
+            results[tracker.name] = {.good = false, .why = fault};
+        else if (service->has_quorum ||
+                 !(config_.names().is_waiting() || std::ranges::any_of(service->servers, is_starting)))
             results[tracker.name] = {.good = service->has_quorum,
                                      .why = service->has_quorum ? "" : "the service has no quorum"};
         else if (const auto last = before.find(tracker.name); last != before.end())
@@ -83,6 +99,12 @@ void HealthMonitor::describe(Readings& readings) const {
     readings.daemon.self_check_error = self_check_.why();
     add_error(readings.problems, state::Cause::check_skipped, skipped_.failure());
     sources_.add_problems(readings.problems);
+    readings.obstacles = &host_.facts().obstacles;
+    for (const auto& [service, obstacle] : host_.facts().obstacles) {
+        if (engine_.service(service) == nullptr) continue;
+        readings.problems.push_back({state::Cause::obstacle, obstacle.text, service});
+        break;  // the others have the alert service-down
+    }
     for (const auto& [tracker, result] : desired_.trackers.value)
         readings.faults[tracker] = result.why;
 }

@@ -32,6 +32,8 @@ public:
 
 private:
     void update_self_check(Time now, const Observed& observed);
+    [[nodiscard]] std::string fault_before(const std::string& service) const;  // its obstacle; empty: none
+    [[nodiscard]] std::string fault_before_all() const;
     void derive_trackers();
 
     RunningConfig& config_;

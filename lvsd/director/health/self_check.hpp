@@ -31,6 +31,7 @@ public:
         bool checks_run = true;
         bool forwards4 = true, forwards6 = true;
         std::string proxy_error{};  // empty: lvsd-proxy can serve all services with routes
+        std::string obstacle{};     // empty: the clients of some service get through
     };
 
     // Records which features this configuration needs. A configuration without services needs none.
@@ -48,7 +49,7 @@ public:
     [[nodiscard]] const std::string& why() const { return why_; }  // empty: it can balance traffic
 
 private:
-    static constexpr std::size_t kFaults = 5;
+    static constexpr std::size_t kFaults = 6;
 
     bool has_services_ = false;  // and another director could serve them
     bool needs_ipvs_ = false, needs_checks_ = false, needs_forwarding4_ = false, needs_forwarding6_ = false;

@@ -232,6 +232,7 @@ void MainLoop::on_step(Time begin, const Outbox& out) {
 void MainLoop::carry_out(const ReadHost& read) {
     const bool needs_sockets = read_host(host_, *read.config, read.binds_late, ipvs_->kernel().sysctls());
     if (needs_sockets) proxy_.manager().join_late_binding();
+    if (desired().is_running()) host_.obstacles = obstacles_.poll(*desired().config, desired().config_generation);
     handle(host_);
     if (!desired().is_running()) return;
     proxy_.poll();

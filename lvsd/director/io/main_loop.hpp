@@ -10,6 +10,7 @@
 #include "lvsd/director/director.hpp"
 #include "lvsd/director/io/address_io.hpp"
 #include "lvsd/director/io/drivers/checks.hpp"
+#include "lvsd/director/io/drivers/obstacle_watch.hpp"
 #include "lvsd/director/io/file_io.hpp"
 #include "lvsd/director/io/handoff_io.hpp"
 #include "lvsd/director/io/ipvs_io.hpp"
@@ -61,6 +62,7 @@ private:
     bool is_awake_ = false;     // a turn is planned
     bool has_changed_ = false;  // the status may be different since the last turn
     HostFacts host_;
+    ObstacleWatch obstacles_{io_};
     std::optional<Director> director_;
 
     metrics::Stats stats_;

@@ -15,6 +15,7 @@
 #include "lvsd/director/io/drivers/cluster_files.hpp"
 #include "lvsd/director/io/main_loop.hpp"
 #include "lvsd/preflight/io/host_facts.hpp"
+#include "lvsd/preflight/io/network.hpp"
 #include "lvsd/preflight/io/programs.hpp"
 #include "lvsd/preflight/preflight.hpp"
 #include "lvsd/proxy/io/certificate.hpp"
@@ -126,14 +127,23 @@ config::Loaded load_at_start(const Options& options) {
     return load(options.config_path, options.name, texts ? &*texts : nullptr);
 }
 
-std::vector<config::Diagnostic> preflight_warnings(const config::Loaded& loaded, const Options& options) {
+PreflightReport run_preflight(const config::Loaded& loaded, const Options& options) {
     const auto& path = options.config_path;
-    auto out = preflight::program_warnings(*loaded.config, path);
+    const auto facts = preflight::read_host_facts(*loaded.config);
+    PreflightReport out{{}, preflight::program_warnings(*loaded.config, path), preflight::hints(*loaded.config, facts)};
     for (auto& warning : certificate_warnings(*loaded.config, path, options.state_dir))
-        out.push_back(std::move(warning));
-    for (auto& warning : preflight::host_warnings(*loaded.config, preflight::read_host_facts(*loaded.config), path))
-        out.push_back(std::move(warning));
-    locate(out, loaded.sources);
+        out.warnings.push_back(std::move(warning));
+    for (auto& warning : preflight::host_warnings(*loaded.config, facts, path))
+        out.warnings.push_back(std::move(warning));
+    const auto ways = preflight::ways_of(*loaded.config);
+    for (const auto& [service, obstacle] :
+         find_obstacles(ways, facts.ruleset, preflight::read_network(), preflight::Search::all)) {
+        if (obstacle.kind == preflight::Obstacle::Kind::closed_port) continue;  // host_warnings() has it
+        auto& list = obstacle.is_total ? out.obstacles : out.warnings;
+        list.push_back({path, 0, 0, fmt::format("[virtual_service.{}]: {}", service, obstacle.text), obstacle.command});
+    }
+    locate(out.obstacles, loaded.sources);
+    locate(out.warnings, loaded.sources);
     return out;
 }
 

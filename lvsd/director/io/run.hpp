@@ -32,9 +32,14 @@ struct Options {
 // As load(), with the files that lvsd was writing when it crashed. run() completes that write.
 [[nodiscard]] config::Loaded load_at_start(const Options& options);
 
-// Warnings about things outside of the configuration that keep it from working, such as programs that cannot run. For
+// The things outside of the configuration that keep it from working, such as programs that cannot run. For
 // `lvsd --check` only: it reads the file system, the user database and the firewall. `loaded` has a configuration.
-[[nodiscard]] std::vector<config::Diagnostic> preflight_warnings(const config::Loaded& loaded, const Options& options);
+struct PreflightReport {
+    std::vector<config::Diagnostic> obstacles;  // no client of a service would be served
+    std::vector<config::Diagnostic> warnings;
+    std::vector<std::string> hints;
+};
+[[nodiscard]] PreflightReport run_preflight(const config::Loaded& loaded, const Options& options);
 
 // Runs until SIGTERM, SIGINT or SIGUSR2. Returns the exit status of the process.
 [[nodiscard]] int run(const Options& options, config::Loaded loaded);  // `loaded` must have a configuration

@@ -321,6 +321,12 @@ public:
         out.is_leaving = status.is_leaving;
         out.is_active = status.is_active;
         out.since = wall_(status.since);
+        if (readings_.obstacles != nullptr && readings_.obstacles->contains(config.name)) {
+            const auto& obstacle = readings_.obstacles->at(config.name);
+            out.state = state::ServiceState::down;
+            out.reason = obstacle.text;
+            out.since = wall_(obstacle.since);
+        }
         out.servers_up = status.servers_up;
         out.servers_total = static_cast<std::uint32_t>(config.servers.size());
         const auto entries = kernel_entries(status);

@@ -12,6 +12,7 @@
 #include "lvsd/director/status/failed_clients.hpp"
 #include "lvsd/director/status/traffic.hpp"
 #include "lvsd/engine/engine.hpp"
+#include "lvsd/preflight/obstacles.hpp"
 #include "lvsd/preflight/preflight.hpp"
 #include "lvsd/state/alerts.hpp"
 #include "lvsd/state/state.hpp"
@@ -37,6 +38,7 @@ struct Readings {
     std::optional<vrrp::Snapshot> vrrp{};
     const ipvs::Table* table = nullptr;
     const preflight::UnassignedAddresses* unassigned_address = nullptr;
+    const preflight::Obstacles* obstacles = nullptr;
     const FastShares* fast_shares = nullptr;
     const MaglevChecksums* maglev = nullptr;
     const FailedClients* failed_clients = nullptr;

@@ -12,6 +12,7 @@
 #include <memory>
 #include <sstream>
 
+#include "ipvs/proc.hpp"
 #include "lvsd/firewall/io/nftables.hpp"
 #include "lvsd/runtime/interface.hpp"
 #include "lvsd/runtime/route.hpp"
@@ -28,10 +29,18 @@ std::span<const std::uint8_t> bytes_of(const sockaddr* address) {
     return {};
 }
 
-void add_nat_server(const IpAddress& address, HostFacts& out) {
-    if (out.ruleset.tables.empty() || out.nat_servers.contains(address)) return;
-    const auto route = route_to(address);
-    if (route && route->interfaces.size() == 1) out.nat_servers[address] = route->interfaces.front();
+// "IP Virtual Server version 1.2.1 (size=4096)", and for each server "-> 0A00000B:0050 Masq 1 ACTIVE INACTIVE".
+void read_buckets(HostFacts& out) {
+    constexpr std::string_view kSize = "(size=";
+    const auto text = read_file("/proc/net/ip_vs").value_or("");
+    for (const auto& line : lines_of(text)) {
+        const auto fields = ipvs::proc::fields_of(line);
+        if (fields.size() != 6) continue;
+        if (const auto last = fields[5]; last.starts_with(kSize))
+            out.buckets = parse_number(last.substr(kSize.size(), last.size() - kSize.size() - 1)).value_or(0);
+        if (fields[0] == "->")
+            out.connections += parse_number(fields[4]).value_or(0) + parse_number(fields[5]).value_or(0);
+    }
 }
 
 void read_interfaces(HostFacts& out) {
@@ -143,6 +152,7 @@ HostFacts read_host_facts(const model::Config& config) {
     out.picks_up = !read_file("/proc/sys/net/netfilter/nf_conntrack_tcp_loose").value_or("").starts_with('0');
     out.has_our_module = read_file("/sys/module/ip_vs/version").value_or("").starts_with("lvsd");
     if (auto ruleset = firewall::read_nftables()) out.ruleset = std::move(*ruleset);
+    if (!out.has_our_module) read_buckets(out);
     read_interfaces(out);
     for (const auto& service : config.services) {
         for (const auto& address : addresses_of(service))
@@ -151,7 +161,6 @@ HostFacts read_host_facts(const model::Config& config) {
             add_local(source, out.local);
         for (const auto& server : service.servers) {
             const auto& address = server.address.address;
-            if (server.forward == model::Forward::nat && server.host.empty()) add_nat_server(address, out);
             if (server.forward != model::Forward::tun || out.tunnels.contains(address)) continue;
             if (const auto route = route_to(address); route && !route->interfaces.empty())
                 out.tunnels[address] = route->interfaces.front();

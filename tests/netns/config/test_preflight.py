@@ -153,7 +153,9 @@ def test_a_forward_chain_is_judged_for_the_responses_of_the_servers(cluster, che
                          "ip saddr 172.17.0.0/16 accept; ct state invalid drop": True, "iif eth1 ct state invalid drop": True,
                          "policy drop": True, "policy drop; ip saddr 10.78.0.0/24 accept": False}.items():
         cluster["d1"].run(["nft", "flush ruleset; table inet t { chain c { type filter hook forward priority 0; %s; }; }" % rules])
-        found = ["drops the responses of the real servers (chain inet t c)" in message for _, message, _ in check(config(cluster))[1]]
+        assert check(config(cluster))[0] == drops, rules
+        warnings = check(config(cluster), "--lenient")[1]
+        found = ["drops the responses of the real servers (chain inet t c)" in message for _, message, _ in warnings]
         assert found == ([True] if drops else []), rules
 
 

@@ -119,6 +119,7 @@ void World::run(const std::vector<Action>& actions) {
     check_masters();
     check_no_failback();
     check_same_choices();
+    if (focus_ % 4 == 0) block_services(hosts.front());
     if (auto& host = hosts.front(); host.had_refusal()) {  // a stop must not leave a refused service
         host.refused = server_address(1);
         change_table_behind(host, delays_);

@@ -146,7 +146,7 @@ void Daemon::on_step(Time, const Outbox&) {
 }
 
 void Daemon::carry_out(const ReadHost& read) {
-    handle(HostFacts{.full_nat = full_nat_facts(host_, *read.config)});
+    handle(HostFacts{.full_nat = full_nat_facts(host_, *read.config), .obstacles = host_.obstacles});
 }
 
 void Daemon::end_process() {

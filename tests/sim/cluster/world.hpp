@@ -165,6 +165,7 @@ struct Host {
     std::set<IpAddress> once_refused;
     [[nodiscard]] bool had_refusal() const { return !once_refused.empty(); }
     announce::Exports exports;
+    preflight::Obstacles obstacles, once_blocked;
 
     // The requests in progress in lvsd-proxy, by service and server: the number of the start that has accepted them.
     std::map<std::pair<ipvs::ServiceKey, Endpoint>, std::uint64_t> requests;
@@ -521,6 +522,7 @@ private:
     [[nodiscard]] bool works(const model::RealServer& server, const Endpoint& address) const;
     [[nodiscard]] bool takes_connections(const Host& host, const ipvs::ServiceKey& key, const Endpoint& address) const;
     void check_masters();
+    void block_services(Host& host);  // obstacles.cpp
     void check_no_failback();
     void check_same_choices();
     void check_stopped(Host& host);

@@ -10,6 +10,7 @@
 
 #include "lvsd/firewall/io/nftables.hpp"
 #include "lvsd/preflight/io/programs.hpp"
+#include "lvsd/preflight/obstacles.hpp"
 #include "lvsd/preflight/preflight.hpp"
 #include "tests/unit/engine/builder.hpp"
 #include "tests/unit/rights.hpp"
@@ -117,20 +118,39 @@ model::Config with(model::Forward forward, const char* address = "192.0.2.10:80"
     return engine::config_of({web});
 }
 
+std::string obstacle_of(const model::Config& config, const std::string& rules, bool conntrack = false) {
+    const preflight::Network network{.conntrack = conntrack,
+                                     .route = [](const preflight::RouteQuery&) { return preflight::FoundRoute{}; }};
+    return find_obstacles(preflight::ways_of(config), loaded(rules), network, preflight::Search::all)["web"].text;
+}
+
 TEST(HostFacts, AFirewallThatDropsWhatItDoesNotKnow) {
     LVS_NEEDS(can_load_rules());
     const auto nat = with(model::Forward::nat);
-    EXPECT_THAT(texts(preflight::host_warnings(nat, {loaded(kDrops), false}, "f")),
-                ElementsAre(HasSubstr("ct state invalid")));
-    EXPECT_THAT(preflight::host_warnings(nat, {loaded(kDrops), true}, "f"), IsEmpty());
-    EXPECT_THAT(preflight::host_warnings(with(model::Forward::dr), {loaded(kDrops), false}, "f"), IsEmpty());
+    EXPECT_THAT(obstacle_of(nat, kDrops), HasSubstr("ct state invalid"));
+    EXPECT_THAT(obstacle_of(nat, kDrops, true), HasSubstr("inet filter forward")) << "by its policy";
+    EXPECT_EQ(obstacle_of(with(model::Forward::dr), kDrops), "");
     std::string input(kDrops);
     input.replace(input.find("hook forward"), 12, "hook output");
-    EXPECT_THAT(preflight::host_warnings(nat, {loaded(input), false}, "f"), IsEmpty());
+    EXPECT_EQ(obstacle_of(nat, input), "");
     const std::string map =
         "table inet filter {\n\tchain forward {\n\t\ttype filter hook forward priority 0; policy accept;\n"
         "\t\tct state vmap { established : accept, invalid : drop }\n}\n}";
-    EXPECT_EQ(preflight::host_warnings(nat, {loaded(map), false}, "f").size(), 1U);
+    EXPECT_NE(obstacle_of(nat, map), "");
+    EXPECT_EQ(obstacle_of(nat, map, true), "");
+}
+
+TEST(HostFacts, FewBucketsAreAHintUntilTheyAreCrowded) {
+    const auto nat = with(model::Forward::nat);
+    preflight::HostFacts facts;
+    facts.buckets = 4096;
+    EXPECT_THAT(preflight::hints(nat, facts), ElementsAre(HasSubstr("conn_tab_bits=20")));
+    EXPECT_THAT(preflight::host_warnings(nat, facts, "f"), IsEmpty());
+    facts.connections = 9000;
+    EXPECT_THAT(texts(preflight::host_warnings(nat, facts, "f")),
+                ElementsAre(HasSubstr("9000 connections in 4096 buckets")));
+    facts.buckets = 1U << 20U;
+    EXPECT_THAT(preflight::hints(nat, facts), IsEmpty());
 }
 
 TEST(HostFacts, AFlowtable) {

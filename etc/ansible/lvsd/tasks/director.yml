@@ -52,7 +52,7 @@
     - name: Restart an lvsd whose program was replaced
       ansible.builtin.shell: |
         if readlink /proc/{{ lvsd_unit.status.MainPID }}/exe | grep -q '(deleted)$'; then
-            /usr/sbin/lvsd --check && systemctl restart lvsd && echo restarted
+            /usr/sbin/lvsd --check --lenient && systemctl restart lvsd && echo restarted
         fi
       register: lvsd_restart
       changed_when: "'restarted' in lvsd_restart.stdout_lines"

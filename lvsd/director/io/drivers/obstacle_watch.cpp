@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/io/drivers/obstacle_watch.hpp"
+
+#include <algorithm>
+#include <ctime>
+#include <utility>
+
+#include "lvsd/firewall/io/nftables.hpp"
+#include "lvsd/preflight/io/network.hpp"
+#include "lvsd/runtime/runtime.hpp"
+
+namespace lvs::director {
+
+struct ObstacleWatch::Round {
+    preflight::Obstacles obstacles;
+    Duration cost{};
+};
+
+class ObstacleWatch::Searcher {
+public:
+    Round run(const std::vector<preflight::Way>& ways) {
+        const auto begun = processor_time();
+        if (changes_.read(ruleset_) == firewall::Changes::Kind::rules || is_doubtful_) {
+            auto read = firewall::read_nftables();
+            is_doubtful_ = !read && !ruleset_.tables.empty();
+            ruleset_ = std::move(read).value_or(firewall::Ruleset{});
+        }
+        auto found = find_obstacles(ways, ruleset_, preflight::read_network(), preflight::Search::total);
+        is_doubtful_ |= !found.empty();  // a table ends with its owner, and no notification says so
+        return {std::move(found), processor_time() - begun};
+    }
+
+private:
+    static Duration processor_time() {
+        timespec time{};
+        ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+        return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+    }
+
+    firewall::Changes changes_;
+    firewall::Ruleset ruleset_;
+    bool is_doubtful_ = false;
+};
+
+ObstacleWatch::ObstacleWatch(asio::io_context& loop) : searcher_(std::make_shared<Searcher>()), worker_(loop) {}
+
+const preflight::Obstacles& ObstacleWatch::poll(const model::Config& config, std::uint64_t generation) {
+    if (config.services.empty()) lasting_.clear();
+    if (config.services.empty() || is_running_ || (generation == generation_ && monotonic_now() < next_))
+        return lasting_;
+    generation_ = generation;
+    is_running_ = true;
+    worker_.run([searcher = searcher_, ways = preflight::ways_of(config)] { return searcher->run(ways); },
+                [this](Round round) { finish(std::move(round)); });
+    return lasting_;
+}
+
+void ObstacleWatch::finish(Round round) {
+    is_running_ = false;
+    for (auto& [service, obstacle] : round.obstacles)
+        obstacle.since = last_.contains(service) ? last_.at(service).since : monotonic_now();
+    lasting_ = round.obstacles;
+    const auto unconfirmed =
+        std::erase_if(lasting_, [this](const auto& entry) { return !last_.contains(entry.first); });
+    last_ = std::move(round.obstacles);
+    next_ = monotonic_now();
+    if (unconfirmed == 0) next_ += std::max<Duration>(100 * round.cost, std::chrono::milliseconds(1500));
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Searches for obstacles (lvsd/preflight/obstacles.hpp) on a thread of its own: every two seconds, but with at most a
+// hundredth of a processor. An obstacle counts from the second search in a row, because a firewall is loaded in steps.
+//
+// Owner: the main loop. Thread: the loop.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "lvsd/preflight/obstacles.hpp"
+#include "lvsd/runtime/blocking_worker.hpp"
+
+namespace lvs::director {
+
+class ObstacleWatch {
+public:
+    explicit ObstacleWatch(asio::io_context& loop);
+
+    // Call it every second. Returns the total obstacles of the last search. A new `generation` ends the pause.
+    [[nodiscard]] const preflight::Obstacles& poll(const model::Config& config, std::uint64_t generation);
+
+private:
+    class Searcher;
+    struct Round;
+    void finish(Round round);
+
+    std::shared_ptr<Searcher> searcher_;  // belongs to the worker while it runs
+    BlockingWorker worker_;
+    preflight::Obstacles last_, lasting_;
+    std::uint64_t generation_ = 0;
+    Time next_{};
+    bool is_running_ = false;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Machines on which the checks pass and no client is served. vm/daemon/test_hosts.py sends clients through IPVS."""
+
+import json
+
+import pytest
+
+import firewalls
+from labkit import topology
+from labkit.director import Director
+from labkit.waiting import wait_for
+
+
+@pytest.fixture
+def cluster(make_cluster):
+    return make_cluster(topology.nat(directors=2, servers=1, clients=1))
+
+
+def config(cluster, servers=("10.78.0.11:80",), more="", priority=100):
+    vip = cluster.topology.vip
+    return (f'[virtual_router.web]\ninterface = "eth0"\nvrid = 51\nadvert_interval = "200ms"\npriority = {priority}\n'
+            f'addresses = ["{vip}/24"]\n[virtual_service.web]\naddress = "{vip}:80"\nservers = {json.dumps(servers)}\n{more}\n')
+
+
+def check(cluster, **settings) -> tuple[list, list]:
+    """The errors and the warnings."""
+    file = cluster["d1"].directory / "checked.toml"
+    file.write_text(config(cluster, **settings))
+    done = cluster["d1"].run(["lvsd", "--check", "--json", "--config", file], check=False)
+    report = json.loads(done.stdout)
+    assert done.returncode == bool(report["diagnostics"])
+    return report["diagnostics"], report.get("warnings", [])
+
+
+def test_dockers_forward_chain_is_refused_until_it_accepts_the_servers(cluster):
+    firewalls.like_docker(cluster["d1"], 8080)
+    [error], [] = check(cluster)
+    assert "chain ip filter FORWARD" in error["message"] and error["line"] == 7
+    assert check(cluster, more='forward = "dr"') == check(cluster, more='forward = "proxy"') == ([], [])
+    [], [_] = check(cluster, more='protocol = "udp"')  # it may need no responses
+    cluster["d1"].run(error["command"].replace("iptables", "iptables-nft").split())
+    assert check(cluster) == ([], [])
+    [], [_] = check(cluster, servers=("10.78.0.11:80", "10.78.0.12:80"))  # one server still serves
+
+
+@pytest.mark.parametrize("match, is_refused", [("fib daddr type local tcp dport 1-99", True), ("iifname eth0 tcp dport 80", True),
+                                               ("iifname eth1 tcp dport 80", False), ("ip saddr 10.1.0.0/16 tcp dport 80", False)])
+def test_a_port_forward_that_takes_all_clients(cluster, match, is_refused):
+    cluster["d1"].run(["nft", f"table ip t {{ chain c {{ type nat hook prerouting priority dstnat; {match} dnat to 10.78.0.99; }}; }}"])
+    assert ["rule ip t c handle 2" in each["message"] for each in check(cluster)[0]] == [True] * is_refused
+
+
+@pytest.mark.parametrize("rule, key", [("fwmark 7", ", fwmark = 7"), ("from {}", ', source = "{}"'), ("ipproto tcp dport 80", "")])
+def test_a_route_that_only_the_check_has(cluster, rule, key):
+    d1, own = cluster["d1"], cluster.topology.named("d1").address(link=1)
+    settings = {"servers": ["10.9.0.11:80"], "more": f'check = {{ kind = "tcp"{key.format(own)} }}'}
+    assert check(cluster, **settings) == ([], []), "without any route, the check fails by itself"
+    d1.run(["sh", "-ec", f"ip rule add {rule.format(own)} lookup 7; ip route add default via 10.78.0.11 table 7"])
+    assert "the clients have no route" in check(cluster, **settings)[0][0]["message"]
+    d1.run("ip route add default via 10.77.0.254".split())
+    [error], [] = check(cluster, **settings)
+    assert "the clients take the default route via 10.77.0.254 dev eth0" in error["message"]
+    d1.run(error["command"].split())
+    assert check(cluster, **settings) == ([], [])
+
+
+def test_a_master_whose_port_a_container_takes_gives_way(cluster):
+    cluster["s1"].serve("web", "0.0.0.0:80")
+    more = 'forward = "proxy"\ncheck = { kind = "tcp" }'
+    first = Director(cluster["d1"], config(cluster, more=more, priority=150)).start()
+    first.wait_routers("master")
+    second = Director(cluster["d2"], config(cluster, more=more)).start()
+    second.wait_routers("backup")
+    firewalls.like_docker(cluster["d1"], 80)
+    wait_for(lambda: "ip nat DOCKER" in first.evidence("no-answers"), 60, "the alert names the rule")
+    second.wait_routers("master")
+    assert [each.status()["services"][0]["state"] for each in (first, second)] == ["down", "up"]
+    firewalls.like_docker(cluster["d1"], 8080)
+    first.wait_routers("master", 60)
+    assert first.status()["services"][0]["state"] == "up"
