@@ -216,15 +216,10 @@ static __always_inline bool lvs_conn_is_clash(const struct lvs_conn *cp)
 	return (READ_ONCE(cp->flags) & CLASH) == CLASH;
 }
 
-/* The client's address and port, as the server sees them. */
+/* The client's address, as the server sees it. */
 static __always_inline const __be32 *lvs_conn_seen_addr(const struct lvs_conn *cp)
 {
 	return READ_ONCE(cp->flags) & LVS_CONN_FULLNAT ? lvs_conn_source(cp) : lvs_conn_addr(cp, LVS_CLIENT);
-}
-
-static __always_inline __be16 lvs_conn_seen_port(const struct lvs_conn *cp)
-{
-	return READ_ONCE(cp->flags) & LVS_CONN_FULLNAT ? cp->sport : cp->cport;
 }
 
 /* lvs_proxy_write() for a connection with LVS_CONN_PROXY. */

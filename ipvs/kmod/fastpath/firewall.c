@@ -86,35 +86,28 @@ bool lvs_firewall_permits(const struct lvs_fast *f, const struct lvs_dest *dest)
 static bool lvs_source_is_permitted(const struct lvs_conn *cp)
 {
 	const struct lvs_sources *s = rcu_dereference(cp->dest->sources);
-	u32 at;
 
-	if (!s || !(READ_ONCE(s->permitted) & BIT_ULL(ntohs(cp->sport) / 1024)))
-		return false;
-	for (at = 0; at < s->size; at += lvs_addr_size(cp->af))
-		if (lvs_same_addr(cp->af, s->words + at / sizeof(__be32), lvs_conn_source(cp)))
-			return true;
-	return false;
+	return lvs_sources_have(s, cp->af, lvs_conn_source(cp)) && READ_ONCE(s->permitted) & BIT_ULL(ntohs(cp->sport) / 1024);
 }
 
-u32 lvs_firewall_permit_of(struct lvs_fast *f, const struct lvs_service *svc, const struct lvs_conn *cp)
+bool lvs_firewall_covers(struct lvs_fast *f, const struct lvs_service *svc, const struct lvs_conn *cp)
 {
 	const struct lvs_dest *dest = cp->dest;
-	u32 serial = (u32)atomic_read(&f->firewall.serial), sysctls;
-	u32 flags = READ_ONCE(cp->flags);
+	u32 flags = READ_ONCE(cp->flags), sysctls;
 
-	if (!serial || smp_load_acquire(&dest->permit_serial) != serial)
-		return 0;
+	if (!lvs_firewall_permits(f, dest))
+		return false;
 	sysctls = lvs_firewall_sysctls(f->ns);
 	if (sysctls != READ_ONCE(f->firewall.sysctls)) {
 		lvs_fast_watch_soon(f);
-		return 0;
+		return false;
 	}
 	/* A connection can be older than the sysctl or the method, and FTP has other ports than its service. */
 	if (!(flags & IP_VS_CONN_F_NFCT) != !(sysctls & LVSD_IPVS_FIREWALL_TRACKED) ||
 	    !(flags & LVS_CONN_FULLNAT) != !(READ_ONCE(dest->permit.flags) & LVSD_IPVS_PERMIT_FULLNAT) ||
 	    lvs_conn_fwd(cp) != READ_ONCE(dest->permit.method) || (svc->key.port && svc->key.port != cp->vport))
-		return 0;
+		return false;
 	if (flags & LVS_CONN_FULLNAT && !lvs_source_is_permitted(cp))
-		return 0;
-	return ntohs(cp->cport) >= READ_ONCE(dest->permit.least_port) ? serial : 0;
+		return false;
+	return ntohs(cp->cport) >= READ_ONCE(dest->permit.least_port);
 }

@@ -19,7 +19,7 @@ int lvs_firewall_accept(struct lvs_fast *f, u32 serial);
 
 /* Any context. */
 bool lvs_firewall_permits(const struct lvs_fast *f, const struct lvs_dest *dest);
-/* [packet] The serial number of the permit that covers @cp; 0: none does. */
-u32 lvs_firewall_permit_of(struct lvs_fast *f, const struct lvs_service *svc, const struct lvs_conn *cp);
+/* [packet] Does the permit of its server cover @cp? */
+bool lvs_firewall_covers(struct lvs_fast *f, const struct lvs_service *svc, const struct lvs_conn *cp);
 
 #endif

@@ -139,7 +139,7 @@ static bool lvs_fast_may_skip(const struct lvs_ctx *x, const struct lvs_service 
 	*kind = LVS_WAY_STEADY;
 	if (lvs_fast_mode(svc) != LVSD_IPVS_FAST_ALWAYS) {
 		if (READ_ONCE(f->known[lvs_family(cp->af)]) != seq || READ_ONCE(f->known[lvs_family(cp->daf)]) != seq ||
-		    !lvs_firewall_permit_of(f, svc, cp))
+		    !lvs_firewall_covers(f, svc, cp))
 			return false;
 		if (READ_ONCE(cp->dest->permit.flags) & LVSD_IPVS_PERMIT_WHOLE && cp->proto != IPPROTO_SCTP &&
 		    !(READ_ONCE(cp->flags) & IP_VS_CONN_F_NFCT))
@@ -214,7 +214,7 @@ void lvs_fast_passed(struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir dir, s
 	const struct sk_buff *skb = x->skb;
 	bool reply = dir == LVS_DIR_OUT;
 
-	if (lvs_fast_mode(svc) == LVSD_IPVS_FAST_NEVER || x->quoted || x->pkt.flags != LVS_PKT_PORTS ||
+	if (lvs_fast_mode(svc) == LVSD_IPVS_FAST_NEVER || x->quoted || x->relays || x->pkt.flags != LVS_PKT_PORTS ||
 	    !skb->dev || skb->dev->flags & IFF_LOOPBACK)
 		return;
 	/* Fragments are routed without their ports. */

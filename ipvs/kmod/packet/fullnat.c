@@ -56,7 +56,7 @@ static unsigned int lvs_fullnat_send(struct lvs_ctx *x, struct lvs_conn *cp, enu
 	if (unlikely(skb_cow_head(skb, LL_RESERVED_SPACE(dst->dev))))
 		return NF_DROP;
 	skb->ignore_df = 1;
-	if (x->hook == NF_INET_LOCAL_IN && x->ns->fast && x->pkt.flags & LVS_PKT_PORTS && !x->relays)
+	if (x->hook == NF_INET_LOCAL_IN && x->ns->fast)
 		lvs_fast_passed(x, cp, dir, dst);
 	return lvs_send(x, dst);
 }

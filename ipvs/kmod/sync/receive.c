@@ -121,16 +121,12 @@ static noinline bool lvs_rx_fits(const struct lvs_sync_rx *h, const struct lvs_d
 static noinline bool lvs_rx_fits_sources(const struct lvs_sync_rx *h, const struct lvs_dest *dest, const struct lvs_sync_record *r)
 {
 	const struct lvs_sources *s = rcu_dereference(dest->sources);
-	u32 at;
 
 	if (h->is_authentic || r->flags & IP_VS_CONN_F_TEMPLATE)
 		return true;
 	if (!s || !r->has_source || r->source.proxy != (r->proto == IPPROTO_TCP ? s->proxy : 0))
 		return false;
-	for (at = 0; at < s->size; at += lvs_addr_size(r->af))
-		if (lvs_same_addr(r->af, s->words + at / sizeof(__be32), r->source.addr.ip6))
-			return true;
-	return false;
+	return lvs_sources_have(s, r->af, r->source.addr.ip6);
 }
 
 /* Finds the server of @r.  A small cache helps, because the records of a datagram name few servers.

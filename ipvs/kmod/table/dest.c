@@ -100,16 +100,9 @@ static bool lvs_dest_has_engine(const struct lvs_dest *d)
 /* Without @source: has @dest plain NAT?  Else: do active directors share this source address of it? */
 static bool lvs_dest_answers_to(const struct lvs_dest *dest, const __be32 *source)
 {
-	const struct lvs_sources *s;
-	u32 size = lvs_addr_size(dest->server.af), at;
-
 	if (!source)
 		return !rcu_access_pointer(dest->sources);
-	s = rcu_dereference(dest->sources);
-	for (at = 0; s && at < s->size; at += size)
-		if (!memcmp(s->words + at / sizeof(__be32), source, size))
-			return lvs_dest_is_all_active(dest);
-	return false;
+	return lvs_sources_have(rcu_dereference(dest->sources), (u8)dest->server.af, source) && lvs_dest_is_all_active(dest);
 }
 
 static struct lvs_dest *lvs_real_find(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr,

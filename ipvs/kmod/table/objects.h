@@ -60,6 +60,17 @@ struct lvs_sources {
 	__be32 words[];
 };
 
+/* @s may be NULL. */
+static inline bool lvs_sources_have(const struct lvs_sources *s, u8 af, const __be32 *addr)
+{
+	u32 size = lvs_addr_size(af), at;
+
+	for (at = 0; s && at < s->size; at += size)
+		if (!memcmp(s->words + at / sizeof(__be32), addr, size))
+			return true;
+	return false;
+}
+
 struct lvs_dest {
 	struct lvs_server server;	/* key, weight, counts: the scheduler's view */
 	struct lvs_cpu_stats __percpu *stats;
