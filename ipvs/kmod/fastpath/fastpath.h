@@ -61,6 +61,7 @@ struct lvs_fast {
 	DECLARE_BITMAP(ends, 1 << LVS_FAST_END_BITS);
 	struct lvs_way __rcu *ways[LVS_FAMILIES * 2 * LVS_WAYS];
 
+	atomic_t serials[LVS_WAYS];	/* by slot: a single counter could wrap while a connection is idle */
 	atomic_t ways_made;
 	int swept;			/* @ways_made when @watch last ran */
 	struct lvs_firewall firewall;

@@ -59,8 +59,15 @@ static __always_inline bool lvs_fast_receive(struct sk_buff *skb, u8 af, u8 prot
 	if (unlikely(p->end < both || p->ttl <= 1 || (af == AF_INET && !lvs_ip_sum_is_right(skb->data))))
 		return false;
 	p->proto = proto;	/* a constant */
+	skb->transport_header = (u16)(skb->network_header + p->l4);
 	/* The frame may have been padded. */
 	return likely(skb->len == p->end) || !pskb_trim_rcsum(skb, p->end);
+}
+
+/* @known: the MTU that @dst had at first.  The kernel changes a path MTU in place, and any MTU of IPv6. */
+static __always_inline u32 lvs_fast_mtu(const struct dst_entry *dst, u8 af, u32 known)
+{
+	return af == AF_INET && likely(!container_of(dst, struct rtable, dst)->rt_pmtu) ? known : dst_mtu(dst);
 }
 
 static __always_inline bool lvs_fast_fits(const struct sk_buff *skb, u32 mtu)
@@ -175,7 +182,7 @@ static __always_inline struct dst_entry *lvs_fast_to_server(const struct net *ne
 
 	if (unlikely(!rt))
 		return NULL;
-	mtu = af == AF_INET ? rt->mtu : dst_mtu(rt->dst);
+	mtu = lvs_fast_mtu(rt->dst, af, rt->mtu);
 	return lvs_fast_fits(skb, tunnel ? lvs_tunnel_mtu(dest, mtu) : mtu) ? rt->dst : NULL;
 }
 
@@ -204,7 +211,7 @@ static __always_inline unsigned int lvs_fast_try(struct lvs_fast *f, struct sk_b
 			return NF_ACCEPT;
 	}
 	if (reply)
-		dst = lvs_fast_fits(skb, af == AF_INET ? way->hop.mtu : min(way->hop.mtu, dst_mtu(way->dst))) ? way->dst : NULL;
+		dst = lvs_fast_fits(skb, min(way->hop.mtu, lvs_fast_mtu(way->dst, af, way->hop.mtu))) ? way->dst : NULL;
 	else if (likely(fwd == IP_VS_CONN_F_MASQ || fwd == IP_VS_CONN_F_DROUTE))
 		dst = lvs_fast_to_server(net, skb, dest, af, false);
 	else if (fwd == IP_VS_CONN_F_TUNNEL)

@@ -12,6 +12,7 @@
 #include "fastpath/way.h"
 #include "packet/new_conn.h"
 #include "packet/output.h"
+#include "packet/relay.h"
 #include "table/service.h"
 
 struct lvs_lookup {
@@ -93,6 +94,9 @@ static bool lvs_lookup_source(const struct lvs_lookup *l, const struct net_devic
 	struct in_device *in = __in_dev_get_rcu(dev);
 	const struct inet6_dev *in6 = __in6_dev_get(dev);
 
+	/* The packet may be for an upper device with the same MAC address, as with ipvlan. */
+	if (unlikely(rcu_access_pointer(dev->rx_handler)) && !netif_is_macvlan_port(dev))
+		return false;
 	if (l->af == AF_INET6)
 		return in6 && !READ_ONCE(in6->cnf.disable_ipv6);
 	if (unlikely(!in))
@@ -107,7 +111,7 @@ static bool lvs_lookup_is_local(const struct lvs_lookup *l, const __be32 *addr, 
 {
 	if (likely(READ_ONCE(*was_local) == l->version))
 		return true;
-	if (!lvs_addr_is_ordinary(l->af, addr) || !lvs_addr_is_local(l->net, l->af, addr))
+	if (!lvs_addr_is_ordinary(l->af, addr) || !lvs_route_is_local(l->net, l->af, addr))
 		return false;
 	WRITE_ONCE(*was_local, l->version);
 	return true;
@@ -198,6 +202,8 @@ struct lvs_conn *lvs_routing_begin(struct lvs_fast *f, struct lvs_ctx *x, u8 af,
 	*verdict = NF_ACCEPT;
 	/* A helper or a persistence engine may expect the packet. */
 	if (unlikely(!lvs_lookup_init(&l, f, af) || atomic_read(&x->ns->no_cport_conns) || READ_ONCE(x->ns->n_pe)))
+		return NULL;
+	if (unlikely(READ_ONCE(x->ns->conns.share.is_strict)) && lvs_relay_kind_of(x) != LVS_RELAY_NONE)
 		return NULL;
 	l.svc = lvs_service_to_begin(x, verdict);
 	if (unlikely(lvs_fast_mode(l.svc) == LVSD_IPVS_FAST_NEVER || READ_ONCE(l.svc->flags) & IP_VS_SVC_F_ONEPACKET ||

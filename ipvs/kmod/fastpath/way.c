@@ -31,6 +31,19 @@ struct lvs_next_hop lvs_next_hop_of(const struct dst_entry *dst, u8 af)
 	return hop;
 }
 
+/* A route of IPv6 with a lifetime ends without a new version, so it shares no way.  Returns it, or NULL for any other. */
+static const void *lvs_expiring_route(const struct dst_entry *dst)
+{
+	const struct fib6_info *from = rcu_dereference(container_of(dst, struct rt6_info, dst)->from);
+
+	return from && READ_ONCE(from->fib6_flags) & RTF_EXPIRES ? from : NULL;
+}
+
+static bool lvs_way_leads(const struct lvs_way *way, u8 af, const struct lvs_next_hop *hop, const struct dst_entry *dst)
+{
+	return lvs_next_hop_is(&way->hop, hop) && (af == AF_INET || lvs_expiring_route(way->dst) == lvs_expiring_route(dst));
+}
+
 static void lvs_way_free(struct rcu_head *head)
 {
 	struct lvs_way *way = container_of(head, struct lvs_way, rcu);
@@ -51,13 +64,14 @@ static bool lvs_way_replace(struct lvs_way __rcu **slot, struct lvs_way *old, st
 static noinline u32 lvs_way_add(struct lvs_fast *f, struct lvs_way_key key, struct dst_entry *dst, u32 slot,
 				struct lvs_way *old)
 {
-	u32 serial = (u32)atomic_inc_return(&f->ways_made) % U16_MAX + 1;
+	u32 serial = (u32)atomic_inc_return(&f->serials[slot % LVS_WAYS]) % U16_MAX + 1;
 	struct lvs_way *way = kzalloc(sizeof(*way), GFP_ATOMIC | __GFP_NOWARN);
 
 	if (!way || (key.reply && !dst_hold_safe(dst))) {
 		kfree(way);
 		return 0;
 	}
+	atomic_inc(&f->ways_made);
 	way->key = key;
 	way->number = (serial << LVS_WAY_BITS | slot % LVS_WAYS) << LVS_DSCP_BITS;
 	way->tick = lvs_way_tick();
@@ -89,7 +103,7 @@ u32 lvs_way_get(struct lvs_fast *f, struct lvs_way_key key, struct dst_entry *ds
 		if (unlikely(!way || !lvs_way_holds(way, key.version, key.af, key.reply)))
 			return lvs_way_add(f, key, dst, slot, way);
 		if (likely(way->key.iif == key.iif && way->key.kind == key.kind && (!tick || way->tick == tick) &&
-			   (!key.reply || lvs_next_hop_is(&way->hop, &hop))))
+			   (!key.reply || lvs_way_leads(way, key.af, &hop, dst))))
 			return way->number;
 	}
 	return 0;

@@ -32,7 +32,7 @@ struct lvs_service {
 struct lvs_route {
 	struct dst_entry *dst;
 	u32 cookie;
-	u32 mtu;			/* IPv4: dst_mtu(), as long as dst_check() agrees */
+	u32 mtu;			/* dst_mtu() when the route was cached */
 	bool is_direct;			/* lvs_dst_is_direct() */
 	union nf_inet_addr saddr;	/* our source address, for tunnels */
 	struct rcu_head rcu;

@@ -123,8 +123,7 @@ struct dst_entry *lvs_route_from(struct net *net, u8 af, u8 proto, const __be32 
 	return NULL;
 }
 
-/* A route of the type "local" counts, too. */
-noinline bool lvs_addr_is_local(struct net *net, u8 af, const __be32 *addr)
+noinline bool lvs_route_is_local(struct net *net, u8 af, const __be32 *addr)
 {
 	const struct in6_addr *addr6 = (const struct in6_addr *)addr;
 	struct dst_entry *dst;
@@ -132,12 +131,15 @@ noinline bool lvs_addr_is_local(struct net *net, u8 af, const __be32 *addr)
 
 	if (af == AF_INET)
 		return inet_addr_type(net, *addr) == RTN_LOCAL;
-	if (ipv6_chk_addr(net, addr6, NULL, 0))
-		return true;
 	dst = lvs_route_to(net, af, &(union nf_inet_addr){ .in6 = *addr6 }, NULL);
 	is_local = dst && lvs_dst_is_local(dst, af);
 	dst_release(dst);
 	return is_local;
+}
+
+bool lvs_addr_is_local(struct net *net, u8 af, const __be32 *addr)
+{
+	return (af == AF_INET6 && ipv6_chk_addr(net, (const struct in6_addr *)addr, NULL, 0)) || lvs_route_is_local(net, af, addr);
 }
 
 bool lvs_dst6_has_one_path(const struct dst_entry *dst)

@@ -29,6 +29,8 @@ struct dst_entry *lvs_route_to(struct net *net, u16 af, const union nf_inet_addr
 struct dst_entry *lvs_route_from(struct net *net, u8 af, u8 proto, const __be32 *saddr, __be16 sport, const __be32 *daddr,
 				 __be16 dport, u32 mark);
 /* Does this host receive the packets to @addr? */
+bool lvs_route_is_local(struct net *net, u8 af, const __be32 *addr);
+/* The same, but an IPv6 address of a device also counts without its route.  That is cheaper. */
 bool lvs_addr_is_local(struct net *net, u8 af, const __be32 *addr);
 /* Does the route of @skb depend only on its destination (no multipath)?  Ignores policy rules. */
 bool lvs_has_one_path(struct net *net, struct sk_buff *skb, const struct lvs_pkt *pkt);

@@ -195,8 +195,8 @@ static void lvs_svc_fill(struct lvs_service *svc, const struct lvs_svc_cfg *cfg)
 	WRITE_ONCE(svc->pool.flags, svc->flags);
 	WRITE_ONCE(svc->timeout, lvs_seconds(cfg->timeout));
 	WRITE_ONCE(svc->netmask, cfg->netmask);
-	/* Its mode may be NEVER now. */
-	if (svc->ns->fast && (flags & LVSD_IPVS_SVC_F_FAST_NEVER || !READ_ONCE(svc->ns->sysctl.fast_path)))
+	/* Its mode may be another now. */
+	if (svc->ns->fast)
 		lvs_fast_changed(svc->ns->fast);
 }
 

@@ -6,6 +6,7 @@ import itertools
 import os
 import re
 import socket
+import socket
 import struct
 import subprocess
 import sys
@@ -23,7 +24,7 @@ import nl  # noqa: E402  (the path comes first)
 import peers  # noqa: E402
 import stage  # noqa: E402
 from case import VIP, VIP6  # noqa: E402
-from wire import ACK, FIN, SYN, ip, tcp, udp  # noqa: E402
+from wire import ACK, FIN, SYN, icmp4, ip, tcp, udp  # noqa: E402
 
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 METHODS = {"nat": 0, "fullnat": 0, "dr": 3, "tun": 2}
@@ -34,6 +35,10 @@ NAMES = {4: dict(ip="ip", vip=VIP, vips="192.0.2.0/24", client="198.51.100.7", c
          6: dict(ip="ip -6", vip=VIP6, vips="2001:db8:f::/64", client="2001:db8:cc::7", clients="2001:db8:cc::/64", gateway="2001:db8:c::fe",
                  other=stage.NARROW6[0], server=stage.SERVERS6[0], source="2001:db8:1::2")}
 families = pytest.mark.parametrize("family", NAMES, ids=["ipv4", "ipv6"])
+
+
+def service_flag(name: str) -> int:
+    return int(re.search(rf"#define LVSD_IPVS_SVC_F_{name}\s+(\w+)", peers.UAPI)[1], 0)
 
 
 class Site:
@@ -144,6 +149,12 @@ CHANGES = {
     "ipv4: strict rp_filter": (ELSEWHERE, "echo 1 > /proc/sys/net/ipv4/conf/all/rp_filter"),
     "ipv4: loose rp_filter": ("ip route del {clients}", "echo 2 > /proc/sys/net/ipv4/conf/cl/rp_filter"),
     "ipv4: no forwarding": ("", "echo 0 > /proc/sys/net/ipv4/conf/sa/forwarding"),
+    "ipv6: the link of the address goes down": (
+        "ip link add v up type dummy; echo 1 > /proc/sys/net/ipv6/conf/v/keep_addr_on_down; ip address add {vip} dev v nodad; "
+        "{ip} route del local {vips} dev lo", "ip link set v down"),
+    "ipv6: an address without its route": ("ip address add {vip} dev sb nodad noprefixroute; {ip} route del local {vips} dev lo",
+                                           "{ip} route del local {vip} dev sb"),
+    "ipv6: a route by source": ("", "{ip} route add {client} from {server} via {other}"),
     "ipv6: no forwarding": ("", "echo 0 > /proc/sys/net/ipv6/conf/all/forwarding"),
 }
 
@@ -211,6 +222,110 @@ def test_a_first_packet_that_the_hook_leaves_to_the_stack_is_scheduled_once():
         site.run("ipvsadm -Z; ip route add blackhole 203.0.113.1")
         assert site.slow_of(site.connection) <= 2
         site.run("ipvsadm -Ln --stats | grep -E '^TCP +{vip}:80 +1 +4 +3 '")
+
+
+@families
+def test_rules_at_an_ipvlan_device_see_its_packets(family):
+    """It has the MAC address of its parent, which has the hook."""
+    with closing(Site(family, "dr")) as site:
+        site.run("ip link add child link cl up type ipvlan mode l2; nft 'table netdev t {{ chain c {{ "
+                 "type filter hook ingress device child priority 0; udp sport 1000 drop; }}; }}'")
+        wait_for(lambda: site.slow_of(site.connection) <= 1, 30, "the parent has the hook again")
+        site.run("ip address add {vip} dev child" + " nodad" * (family == 6))
+        assert all(site.exchange())  # this renews the route to the server
+        assert not any(site.exchange(1000))
+
+
+@families
+def test_the_outgoing_device_finds_the_transport_header(family):
+    """Drivers need it to segment. GRO sets it, but a tunnel skips GRO while somebody captures."""
+    def send() -> list:
+        inner = site.director.frame("cl", ip(site.client, site.vip, udp(1000, 80)))
+        site.director.inject("cl", ip(stage.GATEWAY, "10.0.0.1", udp(9, 4789, struct.pack("!II", 8 << 24, 1 << 8) + inner)))
+        return site.director.harvest() + site.director.harvest()
+
+    with closing(Site(family, "dr")) as site, site.in_namespace(lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW)) as capture:
+        capture.setsockopt(socket.SOL_SOCKET, stage.SO_RCVBUFFORCE, stage.CAPTURED)
+        site.in_namespace(lambda: capture.bind(("cl", stage.ETH_P_ALL)))
+        site.run("ip link add vx address 02:00:00:00:dd:00 up type vxlan id 1 dstport 4789 nolearning; tc qdisc add dev sa clsact")
+        wait_for(lambda: site.slow_of(lambda: [send()]) == 0, 30, "the tunnel has the hook")
+        site.run("tc filter add dev sa egress basic match 'cmp(u16 at 2 layer transport eq 80)' action drop")
+        assert send() + send() == []
+
+
+@pytest.mark.parametrize("back", [False, True], ids=["server", "client"])
+def test_a_path_that_gets_narrow_twice(back):
+    """The second time, the kernel changes the route in place."""
+    def story(is_fast: bool) -> list:
+        with closing(Site(4, "fullnat", is_fast)) as site:
+            site.run(f"ip route add {{server}} via {stage.SERVERS[1]}")
+            left, answer = [], ip("10.0.0.1", site.client if back else site.server, icmp4(0, 0))
+            for mtu in (1400, 1300):
+                site.director.inject("cl", ip(stage.GATEWAY, "10.0.0.1", icmp4(3, 4, answer, mtu)))
+                left.append([site.exchange(1000, data=bytes(1350)) for _ in range(3)])
+            return left
+
+    slow = story(False)
+    assert story(True) == slow and slow[0] != slow[1]
+
+
+def test_a_route_expires_while_another_has_its_next_hop():
+    def link_to(client: str) -> str:
+        return site.exchange(1000, client=client)[1][0][0]
+
+    with closing(Site(6, "nat")) as site:
+        far = "2001:db8:dd::7"
+        site.run(f"{{ip}} route add default via {{other}}; {{ip}} route add {far} via {{gateway}} expires 3")
+        for _ in range(3):
+            assert link_to(site.client) == "cl"
+        link_to(far)
+        wait_for(lambda: b"dev sb" in site.in_namespace(lambda: subprocess.check_output(["ip", "route", "get", far])), 30,
+                 "the route has expired", interval=0.5)
+        assert link_to(far) == "sb"
+
+
+def test_rules_see_the_next_packet_when_always_ends():
+    def set_flags(flags: int) -> None:
+        settings = [(6, b"rr\0"), (7, struct.pack("=II", flags, 2**32 - 1)), (8, bytes(4)), (9, b"\xff" * 4)]
+        assert site.table.ipvs.ask(2, [(1, fullnat.service_key(site.vip, 80, fullnat.UDP) + settings)])[0] == 0
+
+    with closing(Site(4, "dr")) as site:
+        site.run("nft 'table inet t {{ chain c {{ type filter hook input priority 0; udp length > 100 drop; }}; }}'")
+        set_flags(service_flag("FAST_ALWAYS"))
+        wait_for(lambda: site.slow_of(lambda: site.exchange(1000)) == 0, 30, "the flow skips the rule", interval=0.02)
+        set_flags(0)
+        assert site.send(1000, False, data=bytes(200)) == []
+
+
+def share_ports(site: Site) -> None:
+    """Makes it one of two active directors. The other is absent."""
+    site.run("ipvsadm --start-daemon master --mcast-interface lo; ipvsadm --start-daemon backup --mcast-interface lo")
+    settings = {"OWN_ADDRESS": fullnat.packed("127.0.0.1"), "PEER_ADDRESS": fullnat.packed("127.0.0.2"),
+                "SHARES": struct.pack("=I", 2), "OWN_RANK": bytes(4)}
+    assert site.table.ours.ask(peers.COMMANDS.index("SET_PEERS"),
+                               [(peers.ATTRIBUTES.index(name), value) for name, value in settings.items()])[0] == 0
+
+
+@families
+def test_a_reply_for_another_active_director_begins_no_connection(family):
+    with closing(Site(family, "fullnat")) as site:
+        share_ports(site)
+        site.table.add(site.vip, 0, [(site.server, 0)], fullnat.UDP, flags=fullnat.PERSISTENT | service_flag("ALL_ACTIVE"))
+        for link, sender, leaving in (("cl", site.client, 1), ("sa", site.server, 0)):
+            site.director.inject(link, ip(sender, site.vip, udp(5000, 60000)))
+            assert len(site.director.harvest()) == leaving
+
+
+@families
+def test_no_port_forward_gets_a_reply_for_another_active_director(family):
+    with closing(Site(family, "fullnat")) as site:
+        share_ports(site)
+        site.table.add(site.vip, 53, [(site.server, 53)], fullnat.UDP, flags=service_flag("ALL_ACTIVE"))
+        site.run("nft 'table inet t {{ chain c {{ type nat hook prerouting priority -100; udp dport 60000 dnat "
+                 + ("ip" if family == 4 else "ip6") + " to {other}; }}; }}'")
+        for port, links in ((54, ["sb"]), (53, [])):
+            site.director.inject("sa", ip(site.server, site.vip, udp(port, 60000)))
+            assert [link for link, _ in site.director.harvest()] == links
 
 
 def test_hundreds_of_next_hops():
