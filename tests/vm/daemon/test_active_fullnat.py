@@ -152,6 +152,35 @@ def test_no_query_is_lost(site, size):
             ask(flow, size=size)
 
 
+def test_privileged_ports_have_their_owners_too(site):
+    for port in range(700, 716):
+        with site.socket() as connection, site.socket(SOCK_DGRAM) as flow:
+            for each, service in ((connection, 80), (flow, 53)):
+                each.bind(("", port))
+                each.connect((VIP, service))
+            talk(connection)
+            assert struct.unpack("HH", ask(flow))[1] < 1024
+
+
+def test_no_changed_relay_reaches_the_client(site):
+    relay_version, headers = 0x81, 28
+    lab.spread(site.cluster, ["d1"], ["d2"])
+    with (site.cluster["d1"].in_namespace(lambda: socket.socket(type=socket.SOCK_RAW, proto=socket.IPPROTO_UDP)) as capture,
+          site.connect(53) as flow):
+        capture.settimeout(PATIENCE)
+        ask(flow)
+        while (relay := capture.recv(65536)[headers:])[0] != relay_version:
+            pass
+        changed = [relay[:at] + bytes([relay[at] ^ 1]) + relay[at + 1:] for at in range(len(relay))]
+        for name, datagrams in (("d2", [*changed, relay[:1], relay[:-1], relay + bytes(9000)]), ("d3", [relay]), ("c1", [relay])):
+            with site.cluster[name].in_namespace(lambda: socket.socket(type=SOCK_DGRAM)) as forger:
+                for each in datagrams:
+                    forger.sendto(each, ("10.77.0.2", 8848))
+        with site.connect(53) as later:  # its answer is relayed behind them
+            ask(later)
+        ask(flow, size=1)
+
+
 def test_a_refused_connection_goes_to_the_other_server_and_ports_return(site):
     """Each director has 8 ports, so the others still have a copy of the former client."""
     ports = Path("/sys/module/ip_vs/parameters/source_ports")
