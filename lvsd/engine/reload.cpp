@@ -168,7 +168,7 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
         auto& status = service.status.servers[found->second];
         auto& server = service.servers[found->second];
         auto fresh = std::exchange(server, before.servers[i]);
-        server.failures.ejection.reset();  // the reload may have changed its checks
+        if (server.needs_any != fresh.needs_any) server.failures.ejection.reset();
         server.dest = fresh.dest;
         server.needs_any = fresh.needs_any;
         if (server.health == Health::unknown) {  // it may have connections under an address that the service gains
@@ -268,9 +268,26 @@ void Engine::Impl::purge_checks(const Keys& live) {
 
 // ---- the reload -------------------------------------------------------------------------------------------
 
+namespace {
+
+// An ejection outlasts a reload if a check has proved it, and the checks that can end it are still there.
+void end_stale_ejections(Service& service) {
+    const bool can_eject = service.status.config->runs_on(model::Planes::ipvs) && !selects_one(service);
+    for (std::size_t i = 0; i < service.servers.size(); ++i) {
+        auto& ejection = service.servers[i].failures.ejection;
+        if (!ejection) continue;
+        const auto& checks = service.status.servers[i].checks;
+        const auto is_gone = [&checks](CheckId id) { return std::ranges::find(checks, id) == checks.end(); };
+        if (!can_eject || !ejection->is_proved || std::ranges::any_of(ejection->open, is_gone)) ejection.reset();
+    }
+}
+
+}  // namespace
+
 void Engine::Impl::replace(Time now, std::unique_ptr<Service> service, const Service* before, Changes& out) {
     service->serial = next_serial++;
     intern_checks(*service);
+    end_stale_ejections(*service);
     index_pool_checks(*service, before);
     ServerSelector(slots, desired, &dirty).update_all(now, *service, out);
     settle(now, *service);

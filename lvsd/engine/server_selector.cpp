@@ -135,6 +135,17 @@ bool is_avoided(const Service& service, std::size_t index) {
     return service.mode.avoids_ejected && is_ejected(service, index);
 }
 
+// Such a server is not called up, even if it must serve because no other can.
+bool has_proved_ejection(const Server& server) {
+    return server.eligibility == Eligibility::ready && server.failures.ejection && server.failures.ejection->is_proved;
+}
+
+std::size_t ejected_and_down(const Service& service) {
+    if (service.sums.ejected == 0 || service.mode.avoids_ejected) return service.sums.ejected;
+    const auto configured = std::span(service.servers).first(std::min(service.configured, service.servers.size()));
+    return static_cast<std::size_t>(std::ranges::count_if(configured, has_proved_ejection));
+}
+
 bool should_serve(const Service& service, std::size_t index) {
     return is_chosen(service, service.mode, index) && !is_avoided(service, index);
 }
@@ -212,6 +223,9 @@ Shown shown_plain(const Service& service, std::size_t index) {
     if (server.health == Health::down)
         return {ServerState::down, server.reason + (server.serves ? "; used all the same: too few are healthy" : "")};
     if (is_avoided(service, index)) return {ServerState::down, server.failures.reason + "; waiting for its checks"};
+    if (has_proved_ejection(server))
+        return {ServerState::down,
+                server.failures.reason + (server.serves ? "; used all the same: too few are healthy" : "")};
     if (!server.serves && service.mode.sorry) return {ServerState::up, server.reason + "; no quorum"};
     if (!server.serves && selects_one(service))
         return {ServerState::standby, server.reason + "; " + choice_text(service)};
@@ -487,7 +501,7 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
     status.has_quorum = service.mode.quorum;
     status.panics = service.mode.panic;
     status.has_sorry_pools = service.mode.sorry_pools;
-    const auto avoided = service.mode.avoids_ejected ? sums.ejected : 0;
+    const auto avoided = ejected_and_down(service);
     status.servers_up = static_cast<std::uint32_t>(sums.up + sums.other_role - std::min(sums.up, avoided));
     status.reason = needs_servers(service) ? fmt::format("{} of {} servers up", status.servers_up, sums.total)
                                            : "its routes need no server";

@@ -54,6 +54,26 @@ def test_only_a_refusal_ejects_the_server(cluster):
     assert "refuses connections" in site.director.screen("web")
 
 
+def test_a_dead_server_stays_out_across_a_reload(cluster):
+    site = Site(cluster, 'interval = "1h"')
+    site.listener.close()
+    site.idle.close()
+    site.wait("down")
+    site.director.accept(config(cluster, 'interval = "1h"') + 'scheduler = "rr"\n')
+    assert list(site.director.servers("web").values()) == ["down", "up"]
+    with site.listen("s1"):
+        site.director.accept(config(cluster, 'interval = "2h"'))  # the check that has ejected it goes
+        site.wait("up")
+
+
+def test_the_last_server_to_die_brings_none_up(cluster):
+    site = Site(cluster, 'interval = "1h"')
+    for each in (site.listener, site.idle, site.other):
+        each.close()
+    wait_for(lambda: list(site.director.servers("web").values()) == ["down", "down"], 20, "both are down")
+    assert site.director.status()["services"][0]["state"] == "degraded"
+
+
 def test_a_closed_listener_needs_one_run_and_so_does_its_return(cluster):
     site = Site(cluster, 'interval = "1s", timeout = "900ms", rise = 100')
     site.listener.close()
