@@ -10,6 +10,7 @@
 #include <climits>
 #include <tuple>
 
+#include "lvsd/firewall/balanced.hpp"
 #include "lvsd/firewall/rule.hpp"
 
 namespace lvs::firewall {
@@ -349,42 +350,94 @@ void judge_source(const Ruleset& ruleset, Tracking tracking, const Path& path, E
     judge_source(ruleset, tracking, path, source, out);
 }
 
+// ---- packets that are surely dropped ----------------------------------------------------------------------
+
+// Whether a rule with `notrack` can match the packet, in whatever chain it is.
+bool may_skip_conntrack(const Ruleset& ruleset, const Packet& packet) {
+    if (!ruleset.has_notrack) return false;
+    bool is_found = false;
+    for (const auto& [key, table] : ruleset.tables)
+        for (const auto& [name, chain] : table.chains)
+            for (const auto& rule : chain.rules) {
+                if (std::ranges::none_of(rule.expressions, is_notrack)) continue;
+                if (read_rule(table, rule, with_states(packet, kInvalid)).reach != Match::no) return true;
+                is_found = true;
+            }
+    return !is_found;  // it is in a family that lvsd does not read
+}
+
 // The result points into `arrival`.
 Packet packet_of(const Ruleset& ruleset, const Arrival& arrival) {
     const auto state = arrival.is_established ? kEstablished : arrival.is_invalid ? kInvalid : kNew;
-    return {.family = arrival.family,
-            .protocol = arrival.protocol,
-            .source = {arrival.source, arrival.source_port},
-            .destination = {arrival.destination, arrival.port},
-            .states = ruleset.has_notrack && (state == kNew || arrival.is_for_ipvs) ? state | kUntracked : state,
-            .is_syn = state == kNew,
-            .may_have_mark = true,
-            .interface = arrival.interface,
-            .interface_index = arrival.interface_index,
-            .out_interface = arrival.out_interface,
-            .out_interface_index = arrival.out_interface_index,
-            .may_be_translated = arrival.is_established};
+    Packet out{.family = arrival.family,
+               .protocol = arrival.protocol,
+               .source = {arrival.source, arrival.source_port},
+               .destination = {arrival.destination, arrival.port},
+               .states = state,
+               .is_syn = state == kNew,
+               .may_have_mark = true,
+               .interface = arrival.interface,
+               .interface_index = arrival.interface_index,
+               .out_interface = arrival.out_interface,
+               .out_interface_index = arrival.out_interface_index,
+               .may_be_translated = arrival.is_established};
+    if ((state == kNew || arrival.is_for_ipvs) && may_skip_conntrack(ruleset, out)) out.states |= kUntracked;
+    return out;
+}
+
+std::optional<std::string> first_drop(const Ruleset& ruleset, const std::vector<Passage>& passages) {
+    for (const auto& passage : passages)
+        for (const auto& base : chains_at(ruleset, passage.hook, passage.packet.family)) {
+            if (base.chain.is_nat || base.chain.priority < passage.first || base.chain.priority > passage.last)
+                continue;
+            if (!base.follow(passage.packet).passes)
+                return printable(fmt::format("{} {} {}", base.family, base.table_name, base.name));
+        }
+    return std::nullopt;
+}
+
+std::optional<std::string> drop_on_arrival(const Ruleset& ruleset, const Arrival& arrival, const Packet& packet) {
+    if ((packet.states & kNew) != 0 && !arrival.is_forwarded)  // NAT needs a new entry of conntrack
+        for (const auto& base : chains_at(ruleset, NF_INET_PRE_ROUTING, packet.family))
+            if (base.chain.is_nat && base.follow(packet).translation.rule != nullptr) return std::nullopt;
+    const std::uint32_t hook = arrival.is_forwarded ? NF_INET_FORWARD : NF_INET_LOCAL_IN;
+    return first_drop(ruleset,
+                      {{NF_INET_PRE_ROUTING, with_states(packet, packet.states | kInvalid), INT_MIN, kConntrack},
+                       {NF_INET_PRE_ROUTING, packet, kConntrack + 1},
+                       {hook, packet, INT_MIN, arrival.is_for_ipvs ? kIpvsInput - 1 : INT_MAX}});
 }
 
 }  // namespace
 
 std::optional<std::string> dropping_chain(const Ruleset& ruleset, const Arrival& arrival) {
-    const auto packet = packet_of(ruleset, arrival);
-    if ((packet.states & kNew) != 0 && !arrival.is_forwarded)  // NAT needs a new entry of conntrack
-        for (const auto& base : chains_at(ruleset, NF_INET_PRE_ROUTING, packet.family))
-            if (base.chain.is_nat && base.follow(packet).translation.rule != nullptr) return std::nullopt;
-    const auto hook = arrival.is_forwarded ? NF_INET_FORWARD : NF_INET_LOCAL_IN;
-    for (const auto& base : chains_at(ruleset, hook, packet.family)) {
-        if (base.chain.is_nat || (arrival.is_for_ipvs && base.chain.priority >= kIpvsInput)) continue;
-        if (!base.follow(packet).passes)
-            return printable(fmt::format("{} {} {}", base.family, base.table_name, base.name));
-    }
-    return std::nullopt;
+    return drop_on_arrival(ruleset, arrival, packet_of(ruleset, arrival));
+}
+
+std::optional<std::string> dropping_chain_after(const Ruleset& ruleset, const Arrival& syn) {
+    auto packet = packet_of(ruleset, syn);
+    packet.is_syn = false;
+    if ((packet.states & kUntracked) != 0 || may_skip_conntrack(ruleset, packet)) return std::nullopt;
+    if (!drop_on_arrival(ruleset, syn, with_states(packet, kInvalid))) return std::nullopt;
+    return drop_on_arrival(ruleset, syn, packet);
+}
+
+std::optional<std::string> chain_that_stops(const Ruleset& ruleset, const Departure& departure) {
+    const Packet packet{.family = departure.family,
+                        .protocol = departure.protocol,
+                        .source = departure.source,
+                        .destination = departure.destination,
+                        .states = departure.may_be_tracked ? kNew | kEstablished | kUntracked : kUntracked,
+                        .has_any_flags = true,
+                        .may_have_mark = true,
+                        .may_be_translated = departure.may_be_tracked};
+    // The kernel's module has a second hook there, one priority later.
+    if (departure.is_forwarded) return first_drop(ruleset, {{NF_INET_FORWARD, packet, kIpvsForward + 2}});
+    return first_drop(ruleset, {{NF_INET_LOCAL_OUT, packet}});
 }
 
 std::optional<std::string> redirecting_rule(const Ruleset& ruleset, const Arrival& arrival) {
-    if (ruleset.has_notrack) return std::nullopt;
     auto packet = packet_of(ruleset, arrival);
+    if ((packet.states & kUntracked) != 0) return std::nullopt;
     packet.is_for_this_host = true;
     for (const auto& base : chains_at(ruleset, NF_INET_PRE_ROUTING, packet.family)) {
         const auto outcome = base.chain.is_nat ? base.follow(packet) : Outcome{};

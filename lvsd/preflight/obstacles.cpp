@@ -4,7 +4,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
+#include "lvsd/firewall/balanced.hpp"
 #include "lvsd/firewall/firewall.hpp"
 #include "lvsd/preflight/preflight.hpp"
 
@@ -15,10 +17,29 @@ using model::Forward;
 using Found = std::optional<Obstacle>;
 using Names = std::set<std::string>;
 
+// They stand for the ports of the clients, and of full NAT. An unknown port would pass any rule such as `dport 22 accept`.
+constexpr std::array<std::uint16_t, 5> kClientPorts{1531, 20011, 35023, 50021, 63029};
+
+// `chain_for(port)` gives the chain that drops a packet. This gives it only if all those ports have one.
+template <class Function>
+std::optional<std::string> for_all_ports(Function chain_for) {
+    std::optional<std::string> chain;
+    for (const auto port : kClientPorts) {
+        chain = chain_for(port);
+        if (!chain) break;
+    }
+    return chain;
+}
+
 // As ip(8) writes it.
 std::string first_hop(const FoundRoute& route) {
     const auto& [interface, gateway] = *route.hops.begin();
     return gateway ? fmt::format("via {} dev {}", to_string(*gateway), interface) : "dev " + interface;
+}
+
+bool has_full_nat(const Way& way) {
+    return std::ranges::any_of(way.servers,
+                               [](const Way::Server& server) { return server.forward == Forward::fullnat; });
 }
 
 class WayWalk {
@@ -86,9 +107,32 @@ private:
         packet.port = entrance.address.port;
         if (auto found = port_forward(packet, holder)) return found;
         // Any other address may be there for the programs of this host.
-        const auto chain = entrance.interface.empty() ? std::nullopt : firewall::dropping_chain(ruleset_, packet);
-        if (!chain) return std::nullopt;
+        if (entrance.interface.empty()) return std::nullopt;
+        const auto chain = firewall::dropping_chain(ruleset_, packet);
+        if (!chain) return dropped_segments(packet);
         return Obstacle{Obstacle::Kind::closed_port, fmt::format("the firewall drops its clients (chain {})", *chain)};
+    }
+
+    // The helper for FTP asks for conntrack by itself, and lvsd does for full NAT with the kernel's module.
+    [[nodiscard]] bool may_be_tracked() const {
+        const auto is_ftp = [](const Way::Entrance& entrance) { return entrance.address.port == 21; };
+        return network_.conntrack || std::ranges::any_of(way_.entrances, is_ftp) ||
+               (network_.module != Network::Module::ours && has_full_nat(way_));
+    }
+
+    [[nodiscard]] Found dropped_segments(const firewall::Arrival& syn) const {
+        if (!is_ipvs() || way_.protocol != model::Protocol::tcp || may_be_tracked()) return std::nullopt;
+        const auto chain = firewall::dropping_chain_after(ruleset_, syn);
+        // Conntrack sees the responses of a server on this host.
+        const auto is_local = [this](const Way::Server& server) {
+            return network_.addresses.contains(server.address.address);
+        };
+        if (!chain || std::ranges::any_of(way_.servers, is_local)) return std::nullopt;
+        return Obstacle{Obstacle::Kind::responses,
+                        fmt::format("the firewall accepts only the SYN of a client (chain {}); the rest is not "
+                                    "`ct state established` while net.ipv4.vs.conntrack is 0",
+                                    *chain),
+                        accepting_command(*chain, 'd', to_string(*syn.destination), syn.port)};
     }
 
     // Direct routing and tunnels need no route back into the VRF.
@@ -131,10 +175,62 @@ private:
                 ? FoundRoute{}
                 : network_.route({.to = address, .tcp_port = is_ipvs() ? std::uint16_t{0} : server.address.port});
         if (route.kind == FoundRoute::Kind::local || address.is_loopback()) return std::nullopt;
-        if (route.kind == FoundRoute::Kind::none || route.kind == FoundRoute::Kind::by_default)
-            if (auto found = hidden_route(server, route)) return found;
-        const bool has_responses = is_ipvs() && is_nat(server.forward) && address.family() == way_.family;
-        return has_responses && !ruleset_.tables.empty() ? dropped_responses(server, route) : std::nullopt;
+        const bool lacks_route = route.kind == FoundRoute::Kind::none || route.kind == FoundRoute::Kind::by_default;
+        auto hidden = lacks_route ? hidden_route(server, route) : std::nullopt;
+        if (hidden && hidden->is_total) return hidden;
+        if (!is_ipvs() || address.family() != way_.family || ruleset_.tables.empty()) return hidden;
+        if (auto found = stopped_requests(server)) return found;
+        if (!is_nat(server.forward)) return hidden;
+        if (auto found = dropped_responses(server, route)) return found;
+        if (auto found = stopped_responses(server)) return found;
+        return hidden;
+    }
+
+    [[nodiscard]] firewall::Departure departure() const {
+        return {.family = way_.family,
+                .protocol = static_cast<std::uint8_t>(way_.protocol),
+                .may_be_tracked = may_be_tracked()};
+    }
+
+    // It is unknown if the service has several.
+    [[nodiscard]] firewall::End end_of_service() const {
+        if (way_.entrances.size() != 1) return {};
+        return {way_.entrances.front().address.address, way_.entrances.front().address.port};
+    }
+
+    [[nodiscard]] Found stopped_requests(const Way::Server& server) const {
+        if (server.forward == Forward::tun || server.address.address.is_unspecified()) return std::nullopt;
+        auto packet = departure();
+        const bool is_direct = !is_nat(server.forward);
+        packet.destination = is_direct ? end_of_service() : firewall::End{server.address.address, server.address.port};
+        const auto chain = for_all_ports([&](std::uint16_t port) {
+            packet.source.port = port;
+            return firewall::chain_that_stops(ruleset_, packet);
+        });
+        if (!chain) return std::nullopt;
+        return Obstacle{
+            Obstacle::Kind::responses,
+            fmt::format("the firewall drops the requests that IPVS sends to the real servers (chain {})", *chain),
+            accepting_command(*chain, 'd', is_direct ? listed(way_.entrances, "VIPS") : listed(way_.servers, "SERVERS"),
+                              packet.destination.port)};
+    }
+
+    [[nodiscard]] Found stopped_responses(const Way::Server& server) const {
+        const bool is_full = server.forward == Forward::fullnat;
+        if (is_full && network_.module == Network::Module::none) return std::nullopt;
+        auto packet = departure();
+        packet.source = end_of_service();
+        packet.is_forwarded = !is_full || network_.module == Network::Module::stock;
+        const auto chain = for_all_ports([&](std::uint16_t port) {
+            packet.destination.port = port;
+            return firewall::chain_that_stops(ruleset_, packet);
+        });
+        if (!chain) return std::nullopt;
+        return Obstacle{
+            Obstacle::Kind::responses,
+            fmt::format("the firewall drops the responses that IPVS sends to the clients (chain {})", *chain),
+            accepting_command(*chain, 's', listed(way_.entrances, "VIPS"), packet.source.port),
+            needs_responses(server)};
     }
 
     // The clients have `plain`, which is no route of the server's own. Does a rule or a VRF have one?
@@ -155,13 +251,18 @@ private:
                 other.kind == FoundRoute::Kind::specific || (is_check && other.kind == FoundRoute::Kind::by_default);
             if (!counts || std::ranges::any_of(other.hops, is_shared)) continue;
             const auto vrf = interface(other.hops.begin()->first).vrf;
+            // A VRF for management often has a route to all inner networks. A check shows whether the default route works.
+            const bool may_work =
+                !is_check && !vrf.empty() && !plain.hops.empty() && other.hops.begin()->second.has_value();
+            if (may_work && !server.checks.empty()) continue;
             const auto instead = plain.hops.empty() ? "have no route" : "take the default route " + first_hop(plain);
             return Obstacle{Obstacle::Kind::route,
                             fmt::format("only {} leads to {} ({}); the clients {}",
                                         vrf.empty() ? "policy routing" : "the VRF " + vrf, to_string(address),
                                         first_hop(other), instead),
                             vrf.empty() ? fmt::format("ip route add {} {}", to_string(address), first_hop(other))
-                                        : fmt::format("ip link set {} nomaster", other.hops.begin()->first)};
+                                        : fmt::format("ip link set {} nomaster", other.hops.begin()->first),
+                            !may_work};
         }
         return std::nullopt;
     }
@@ -175,7 +276,10 @@ private:
         packet.is_forwarded = !is_full || network_.module == Network::Module::stock;
         packet.is_established = network_.conntrack || (is_full && packet.is_forwarded);
         packet.is_invalid = way_.protocol != model::Protocol::udp;  // conntrack has not seen the SYN
-        const auto chain = dropping_chain(packet, route);
+        const auto chain = for_all_ports([&](std::uint16_t port) {
+            packet.port = port;
+            return dropping_chain(packet, route);
+        });
         if (!chain) return std::nullopt;
         const auto* why = packet.is_established ? ""
                           : is_full
@@ -184,7 +288,8 @@ private:
                                               : "";
         return Obstacle{Obstacle::Kind::responses,
                         fmt::format("the firewall drops the responses of the real servers (chain {}){}", *chain, why),
-                        accepting_command(*chain, server), needs_responses(server)};
+                        accepting_command(*chain, 's', listed(way_.servers, "SERVERS"), server.address.port),
+                        needs_responses(server)};
     }
 
     // Only if it drops the packet between all interfaces that it can have. An empty name is any interface.
@@ -222,23 +327,32 @@ private:
                known.contains(way_.entrances.front().address.port);
     }
 
-    // iptables refuses a table in which nft has written a set.
-    [[nodiscard]] std::string accepting_command(const std::string& chain, const Way::Server& server) const {
+    // The addresses with commas, or `placeholder` if they are many or unknown.
+    template <class Place>
+    [[nodiscard]] static std::string listed(const std::vector<Place>& places, const char* placeholder) {
         constexpr std::size_t kMost = 8;
-        const bool is_v4 = way_.family == Family::ipv4;
+        if (places.empty() || places.size() > kMost) return placeholder;
         Names addresses;
-        for (std::size_t i = 0; i < std::min(kMost, way_.servers.size()); ++i)
-            addresses.insert(to_string(way_.servers[i].address.address));
-        const bool is_listed = way_.servers.size() <= kMost && !server.address.address.is_unspecified();
-        const auto from = is_listed ? fmt::format("{}", fmt::join(addresses, ",")) : "SERVERS";
-        const auto port = server.address.port;
-        const auto table = std::string(is_v4 ? "ip" : "ip6") + " filter ";
-        for (const auto* name : {"INPUT", "FORWARD"})
-            if (chain == table + name)
-                return fmt::format("{} -I {} -s {} -p {} --sport {} -j ACCEPT", is_v4 ? "iptables" : "ip6tables", name,
-                                   from, to_string(way_.protocol), port == 0 ? "1:65535" : std::to_string(port));
-        return fmt::format("nft insert rule {} {} saddr {{ {} }} {} sport {} accept", chain, is_v4 ? "ip" : "ip6", from,
-                           to_string(way_.protocol), port == 0 ? "1-65535" : std::to_string(port));
+        for (const auto& place : places) {
+            if (place.address.address.is_unspecified()) return placeholder;
+            addresses.insert(to_string(place.address.address));
+        }
+        return fmt::format("{}", fmt::join(addresses, ","));
+    }
+
+    // `side`: 's' for the source, 'd' for the destination. iptables refuses a table in which nft has written a set.
+    [[nodiscard]] std::string accepting_command(const std::string& chain, char side, const std::string& addresses,
+                                                std::uint16_t port) const {
+        const bool is_v4 = way_.family == Family::ipv4;
+        const auto* family = is_v4 ? "ip" : "ip6";
+        for (const std::string table : {"filter", "mangle", "raw"})
+            for (const auto* name : {"PREROUTING", "INPUT", "FORWARD", "OUTPUT"})
+                if (chain == fmt::format("{} {} {}", family, table, name))
+                    return fmt::format("{}tables{} -I {} -{} {} -p {} --{}port {} -j ACCEPT", family,
+                                       table == "filter" ? "" : " -t " + table, name, side, addresses,
+                                       to_string(way_.protocol), side, port == 0 ? "1:65535" : std::to_string(port));
+        return fmt::format("nft insert rule {} {} {}addr {{ {} }} {} {}port {} accept", chain, family, side, addresses,
+                           to_string(way_.protocol), side, port == 0 ? "1-65535" : std::to_string(port));
     }
 
     const Way& way_;
@@ -278,9 +392,15 @@ std::vector<Way> ways_of(const model::Config& config) {
 
 Obstacles find_obstacles(const std::vector<Way>& ways, const firewall::Ruleset& ruleset, const Network& network,
                          Search search) {
+    // With the kernel's module, one service with full NAT makes lvsd turn conntrack on for all.
+    const auto needs_conntrack = [](const Way& way) {
+        return model::kind_of(model::with_stock_module(way.plane)) == model::Planes::ipvs && has_full_nat(way);
+    };
+    auto running = network;
+    running.conntrack |= network.module == Network::Module::stock && std::ranges::any_of(ways, needs_conntrack);
     Obstacles out;
     for (const auto& way : ways) {
-        auto found = WayWalk(way, ruleset, network, search).run();
+        auto found = WayWalk(way, ruleset, running, search).run();
         if (found && (found->is_total || search == Search::all)) out.emplace(way.service, std::move(*found));
     }
     return out;

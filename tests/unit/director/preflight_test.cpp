@@ -132,7 +132,7 @@ TEST(HostFacts, AFirewallThatDropsWhatItDoesNotKnow) {
     EXPECT_EQ(obstacle_of(with(model::Forward::dr), kDrops), "");
     std::string input(kDrops);
     input.replace(input.find("hook forward"), 12, "hook output");
-    EXPECT_EQ(obstacle_of(nat, input), "");
+    EXPECT_THAT(obstacle_of(nat, input), HasSubstr("the requests that IPVS sends"));
     const std::string map =
         "table inet filter {\n\tchain forward {\n\t\ttype filter hook forward priority 0; policy accept;\n"
         "\t\tct state vmap { established : accept, invalid : drop }\n}\n}";

@@ -76,6 +76,14 @@ def test_responses_follow_a_rule_for_the_vip(site):
     assert check(director).returncode == 0 and not base.alerts(director)
 
 
+def test_a_vrf_for_management_may_lead_to_the_servers_too(site, serve):
+    serve(site["s4"])
+    ip(site["d1"], "link add mgmt up type vrf table 8", "link set eth1 master mgmt", "route add 198.51.0.0/16 via 10.0.0.12 table 8")
+    director = base.master(site["d1"], base.router() + base.service("far", f"{VIP}:1", "198.51.100.14:7", 'check = { kind = "tcp" }'))
+    wait_states(director, "up")
+    assert base.seen_from(site["c1"], VIP, 1) and check(director).returncode == 0
+
+
 def test_a_vrf_is_refused(site):
     ip(site["d1"], "link add blue up type vrf table 7", "link set eth0 master blue", "link set eth1 master blue")
     router = ROUTER.replace(f', "{base.VIP6}/64"', "")
