@@ -81,11 +81,13 @@ std::map<std::string_view, std::set<std::string>> addresses_of(const SourceNat& 
 
 // If IPVS on a backup gives a local client to a local server, it keeps the route to the virtual address, and the packets
 // leave the host (findings/ipvs-local-client-server.sh). A change of the mark makes the kernel route them again.
+// With direct routing a packet keeps the virtual address, and must keep its route.
 std::string reroute_chain(const SourceNat& desired) {
     std::string out = "chain output {\ntype route hook output priority -90;\n";
     for (const auto& [family, list] : addresses_of(desired))
         out += fmt::format(
-            "oif != lo ct original {} daddr {{ {} }} fib daddr type local meta mark set meta mark ^ 0x80000000\n",
+            "oif != lo ct original {0} daddr {{ {1} }} {0} daddr != {{ {1} }} "
+            "fib daddr type local meta mark set meta mark ^ 0x80000000\n",
             family, fmt::join(list, ", "));
     return out + "}\n";
 }

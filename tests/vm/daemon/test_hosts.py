@@ -67,6 +67,15 @@ def test_dockers_rules(site):
     assert ("conn_tab_bits=20" in check(director).stdout) == (not is_ours() and "size=4096" in Path("/proc/net/ip_vs").read_text())
 
 
+def test_direct_routing_shares_a_vip_with_full_nat(site, serve):
+    serve(site["s3"])
+    site["s3"].sysctl({"net.ipv4.conf.all.arp_ignore": 1, "net.ipv4.conf.all.arp_announce": 2})
+    ip(site["s3"], f"address add {VIP}/32 dev lo")
+    base.master(site["d1"], ROUTER + services() + base.service("direct", f"{VIP}:7", "192.0.2.13:7").replace("fullnat", "dr"))
+    assert base.seen_from(site["c1"], VIP, 1).startswith("10.0.0.")
+    assert base.seen_from(site["c1"], VIP, 7) == "192.0.2.200"
+
+
 def test_responses_follow_a_rule_for_the_vip(site):
     """s4 is a client behind the second uplink, and the management has a VRF."""
     ip(site["d1"], "route replace default via 10.0.0.12", f"rule add from {VIP} lookup 7", "route add default via 192.0.2.1 table 7",
