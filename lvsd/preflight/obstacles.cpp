@@ -42,6 +42,10 @@ bool has_full_nat(const Way& way) {
                                [](const Way::Server& server) { return server.forward == Forward::fullnat; });
 }
 
+bool has_router(const Way& way) {
+    return std::ranges::any_of(way.entrances, [](const auto& entrance) { return !entrance.interface.empty(); });
+}
+
 class WayWalk {
 public:
     WayWalk(const Way& way, const firewall::Ruleset& ruleset, const Network& network, Search search)
@@ -101,6 +105,7 @@ private:
     [[nodiscard]] Found obstacle_at(const Way::Entrance& entrance) const {
         const auto holder = holder_of(entrance);
         if (auto found = vrf_of(holder)) return found;
+        if (auto found = missing_source(entrance)) return found;
         if (holder.empty() || entrance.address.address.is_loopback() || entrance.address.port == 0) return std::nullopt;
         auto packet = packet_of_service();
         packet.destination = entrance.address.address;
@@ -133,6 +138,24 @@ private:
                                     "`ct state established` while net.ipv4.vs.conntrack is 0",
                                     *chain),
                         accepting_command(*chain, 'd', to_string(*syn.destination), syn.port)};
+    }
+
+    // For a service that is here without a virtual router. The module passes over a missing source. But if the service
+    // has only a local route, the sources are announced, and the responses for other directors come here, too.
+    [[nodiscard]] Found missing_source(const Way::Entrance& entrance) const {
+        if (way_.sources.empty() || !is_ipvs() || has_router(way_)) return std::nullopt;
+        if (network_.route({.to = entrance.address.address}).kind != FoundRoute::Kind::local) return std::nullopt;
+        auto missing = way_.sources;
+        std::erase_if(missing, [this](const IpAddress& source) {
+            const auto kind = network_.route({.to = source}).kind;
+            return kind == FoundRoute::Kind::local || kind == FoundRoute::Kind::unknown;
+        });
+        if (missing.empty()) return std::nullopt;
+        const auto first = to_string(missing.front());
+        return Obstacle{Obstacle::Kind::responses,
+                        fmt::format("this director lacks {} of `source_addresses`, so it takes no responses", first),
+                        fmt::format("ip route add local {} dev lo", first),
+                        missing.size() == way_.sources.size() || holder_of(entrance).empty()};
     }
 
     // Direct routing and tunnels need no route back into the VRF.
@@ -383,6 +406,9 @@ std::vector<Way> ways_of(const model::Config& config) {
         Way way{service.name, service.family, service.protocol, service.plane, service.source_addresses};
         for (const auto& at : addresses_of(service))
             way.entrances.push_back({at, holders.contains(at.address) ? holders.at(at.address) : ""});
+        const auto is_virtual = [&holders](const IpAddress& source) { return holders.contains(source); };
+        if (!way.entrances.empty() && !has_router(way) && std::ranges::any_of(way.sources, is_virtual))
+            way.sources.clear();  // a backup lacks them, and that is no fault
         for (const auto& server : service.servers)
             way.servers.push_back(way_to(server, service.protocol));
         out.push_back(std::move(way));
