@@ -118,7 +118,8 @@ std::optional<PeerSettings> plan_peers(const std::optional<IpAddress>& own, cons
                                        const PeersState& actual) {
     if (others.channel == RemoteDirectors::Channel::off) return PeerSettings{};
     if (others.channel == RemoteDirectors::Channel::broken || !own) return std::nullopt;
-    PeerSettings out{.own = own, .key = others.key, .shares = others.shares};
+    PeerSettings out{.own = own, .key = others.key};
+    if (!out.key.empty()) out.shares = others.shares;  // else anybody could relay packets, or claim a port
     const auto add = [&out](const IpAddress& peer) {
         if (peer.family() == out.own->family() && peer != out.own && out.peers.size() < kMaxPeers)
             out.peers.insert(peer);

@@ -8,6 +8,19 @@
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::ipvs {
+namespace {
+
+// Empty: the module has the shares, or no service needs them. `set` is what it has accepted.
+std::string why_unshared(const RemoteDirectors& others, const std::optional<PeerSettings>& set) {
+    if (!others.shares || !set || !set->own || set->shares) return {};
+    if (others.key.empty())
+        return "active directors share `source_addresses` only with a key, so each uses its fixed address; set "
+               "`key_file` in [cluster]";
+    return "the loaded IPVS module cannot share `source_addresses` among active directors; load the module of this "
+           "lvsd";
+}
+
+}  // namespace
 
 void SyncPeerReconciler::reconcile(std::string interface) {
     auto others = callbacks_.others();
@@ -61,7 +74,16 @@ void SyncPeerReconciler::on_read(const Result<std::optional<PeersState>>& read, 
         if (!alive) return;
         const bool is_refused = !done && done.error().code != std::errc::no_such_process;  // the daemons have ended
         (*alive)->refusal_ = is_refused ? to_string(done.error()) : "";
-        (*alive)->read_kernel(false);
+        if (!is_refused || done.error().code != std::errc::invalid_argument || !(*alive)->set_->shares)
+            return (*alive)->read_kernel(false);
+        // A former module knows no shares, but it can synchronise.
+        (*alive)->set_->shares.reset();
+        (*alive)->kernel_.set_sync_peers(*(*alive)->set_, [self](const Result<void>& plain) {
+            const auto still = self.lock();
+            if (!still) return;
+            if (plain) (*still)->refusal_.clear();
+            (*still)->read_kernel(false);
+        });
     });
 }
 
@@ -78,7 +100,8 @@ void SyncPeerReconciler::on_settled(const PeersState& actual) {
         std::exchange(when_synced_, {})(*max);
     const auto silent = actual.silent(others_.present);
     silent_since_ = silent ? std::optional(silent_since_.value_or(monotonic_now())) : std::nullopt;
-    if (!silent || actual.multicast || monotonic_now() - *silent_since_ < kSilenceLimit) return finish(actual.own, {});
+    if (!silent || actual.multicast || monotonic_now() - *silent_since_ < kSilenceLimit)
+        return finish(actual.own, again_ ? failure_ : why_unshared(others_, set_));
     finish(actual.own, fmt::format("connections are not sent to {}: it does not answer on UDP port {} of {}; check the "
                                    "firewalls of both directors",
                                    to_string(*silent), kSyncPort, interface_));

@@ -194,6 +194,10 @@ private:
                  (!config_.routers.empty() || service.announce != model::Announce::never))
             add_limit(service, FullNatLimit::fixed_source,
                       "the source address is fixed, so connections will not survive a failover (see fullnat.md)");
+        if (service.shares_sources && service.protocol == model::Protocol::udp)
+            add_limit(service, FullNatLimit::fixed_source,
+                      "unless the module has `share_udp`, UDP comes from the fixed address, and a flow that moves "
+                      "begins anew (see announce.md)");
         if (service.active == model::Active::master)
             add_limit(service, FullNatLimit::master_only,
                       "only the master has the service, so connections will not survive a failover");

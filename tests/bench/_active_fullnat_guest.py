@@ -74,6 +74,7 @@ def paused(directors):
 
 def main() -> list[dict]:
     rows, directors = [], {}
+    lab.SHARE_UDP.write_text("1")
     with leaps_of_at_most(0.01), Cluster(lab.network(4)) as cluster:
         servers = [[lab.listen(cluster[name], *where) for name in ("s1", "s2")] for where in ((80,), (53, socket.SOCK_DGRAM))]
         direct = cluster["c1"].in_namespace(lambda: costs(cluster["s1"].address(), *servers))

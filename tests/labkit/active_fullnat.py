@@ -8,6 +8,7 @@
 import contextlib
 import json
 import socket
+from pathlib import Path
 
 from . import active, bgp
 from .dbus_peer import DESCRIBE, Peer
@@ -17,6 +18,7 @@ from .waiting import wait_for
 
 VIP, SOURCE = active.VIP, "198.51.100.20"
 VIP6, SOURCE6 = "2001:db8:f::10", "2001:db8:f::20"
+SHARE_UDP = Path("/sys/module/ip_vs/parameters/share_udp")
 NETWORKS = {"lan": 77, "outside": 76, "inside": 78}
 ROUTER_SYSCTLS = active.ROUTER_SYSCTLS | {"net.ipv6.conf.all.forwarding": 1, "net.ipv6.fib_multipath_hash_fields": 0x37,
                                           "net.ipv6.fib_multipath_hash_policy": 3}
@@ -36,15 +38,16 @@ def network(directors: int) -> Topology:
     return Topology(tuple(NETWORKS), tuple(nodes), vip=VIP)
 
 
-def start(node) -> Director:
+def start(node, has_key: bool = True) -> Director:
     """The services have the ports 80 and 81 of TCP and 53 of UDP, and port 80 of IPv6."""
     key = node.directory.parent / "key"
     if not key.exists():
         key.touch(0o600)
         key.write_text("5a" * 32)
+    key_line = f'cluster.key_file = "{key}"' if has_key else ""
     four = f'source_addresses = ["{SOURCE}"], servers = ["10.78.0.11", "10.78.0.12"]'
     return Director(node, f"""
-cluster.key_file = "{key}"
+{key_line}
 sync.interface = "eth0"
 announce = {{ table = 112, hold_down = "0s" }}
 service_defaults = {{ announce = "any", forward = "fullnat", scheduler = "rr" }}

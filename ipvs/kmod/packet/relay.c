@@ -11,7 +11,10 @@ static bool lvs_relay_to_owner(struct lvs_ctx *x)
 	union lvs_port_share share = lvs_port_share(&x->ns->conns);
 	u32 owner = lvs_port_owner(ntohs(x->pkt.dport), share);
 
-	return !x->relays && owner != share.rank && x->ns->sync_ops->relay_to(x, owner);
+	if (x->relays || owner == share.rank)
+		return false;
+	/* All ports of a fixed address are ours. */
+	return lvs_real_answers_all_active(x->ns, &x->pkt) && x->ns->sync_ops->relay_to(x, owner);
 }
 
 enum lvs_relay_kind lvs_relay_kind_of(const struct lvs_ctx *x)

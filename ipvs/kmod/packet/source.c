@@ -2,6 +2,8 @@
 /* A new connection takes a free port of any source address.  If there is none, it takes a spare one (conn/ports.h). */
 #include <net/inet6_hashtables.h>
 #include <net/inet_hashtables.h>
+#include <net/ipv6.h>
+#include <net/route.h>
 #include <net/udp.h>
 
 #include "conn/conn.h"
@@ -16,6 +18,10 @@ enum {
 	LVS_SOURCE_TRIES = 16,		/* ports, for each address and each way to find one */
 	LVS_SOURCE_GRACE = HZ / 4,	/* TCP keeps a spare port so long after a packet: an answer may be on its way */
 };
+
+static bool lvs_share_udp;
+module_param_named(share_udp, lvs_share_udp, bool, 0644);
+MODULE_PARM_DESC(share_udp, "active directors share the source address for UDP, too; an answer can then reach another client");
 
 struct lvs_port_pool *lvs_source_pool(const struct lvs_conn *cp, const __be32 *source, bool is_low)
 {
@@ -166,15 +172,51 @@ static int lvs_source_choose(struct lvs_conn *cp, const __be32 *sources, u32 n, 
 	return n_full ? -EADDRINUSE : err;
 }
 
+/* Active directors can give out one port twice, and only TCP has a gate that notices it.  See ACTIVE.md. */
+static bool lvs_source_must_be_fixed(const struct lvs_conn *cp)
+{
+	if (likely(!lvs_service_is_all_active(rcu_dereference(cp->dest->svc))) || cp->flags & LVS_CONN_RELATED)
+		return false;
+	return !lvs_port_share(&cp->ns->conns).is_strict || (cp->proto == IPPROTO_UDP && !READ_ONCE(lvs_share_udp));
+}
+
+/* Finds the address from which this host reaches the server.  False: there is no route. */
+static noinline bool lvs_source_find_fixed(const struct lvs_conn *cp, union nf_inet_addr *fixed)
+{
+	struct flowi6 fl6 = { .daddr = cp->dest->server.addr.in6 };
+	struct flowi4 fl4 = { .daddr = cp->dest->server.addr.ip };
+	struct dst_entry *dst;
+	struct rtable *rt;
+
+	if (cp->af == AF_INET6) {
+		if (!IS_ENABLED(CONFIG_IPV6) || ip6_dst_lookup(cp->ns->net, NULL, &dst, &fl6))
+			return false;
+		dst_release(dst);
+		fixed->in6 = fl6.saddr;
+		return true;
+	}
+	rt = ip_route_output_key(cp->ns->net, &fl4);
+	if (IS_ERR(rt))
+		return false;
+	ip_rt_put(rt);
+	fixed->ip = fl4.saddr;
+	return true;
+}
+
 struct lvs_conn *lvs_source_conn_new(struct lvs_netns *ns, const struct lvs_conn_spec *s, const __be32 *sources, u32 n, u32 hash)
 {
 	struct lvs_conn *cp = lvs_conn_new(ns, s);
+	union nf_inet_addr fixed;
 	int err;
 
 	if (!cp) {
 		if (s->control)
 			lvs_control_put(s->control);
 		return ERR_PTR(-ENOMEM);
+	}
+	if (lvs_source_must_be_fixed(cp)) {
+		n = lvs_source_find_fixed(cp, &fixed) ? 1 : 0;
+		sources = fixed.ip6;
 	}
 	/* NFS needs a privileged port.  NTP and IKE come from one, too, but any other serves them if these few run out. */
 	if (unlikely(ntohs(cp->cport) < LVS_PORT_FIRST) && cp->cport && !lvs_source_choose(cp, sources, n, hash, true))

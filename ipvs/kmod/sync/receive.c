@@ -359,6 +359,13 @@ static noinline struct lvs_conn *lvs_rx_make_fullnat(const struct lvs_sync_rx *h
 	return NULL;
 }
 
+/* A UDP flow from the fixed address of another active director needs no copy.  If it comes here, it begins anew. */
+static noinline bool lvs_rx_is_fixed_flow(const struct lvs_sync_rx *h, const struct lvs_sync_record *r, const struct lvs_dest *dest)
+{
+	return r->proto == IPPROTO_UDP && lvs_service_is_all_active(rcu_dereference(dest->svc)) &&
+	       !lvs_addr_is_local(h->ns->net, r->af, r->source.addr.ip6);
+}
+
 static noinline bool lvs_rx_has_source(const struct lvs_conn *cp, const struct lvs_sync_record *r)
 {
 	u32 flags = READ_ONCE(cp->flags);
@@ -441,6 +448,8 @@ static __always_inline enum lvs_rx_result lvs_rx_apply(struct lvs_sync_rx *h, co
 		return dest ? LVS_RX_APPLIED : LVS_RX_NO_SERVER;
 	if (unlikely(!dest))
 		return LVS_RX_NO_SERVER;
+	if (unlikely(r->has_source) && lvs_rx_is_fixed_flow(h, r, dest))
+		return LVS_RX_APPLIED;
 	if (unlikely(r->has_source))
 		cp = lvs_rx_make_fullnat(h, r, dest, hash, age);
 	else

@@ -112,12 +112,14 @@ class Site:
 
 @pytest.fixture(scope="module")
 def running():
+    lab.SHARE_UDP.write_text("1")
     with Cluster(lab.network(len(ALL))) as cluster:
         made = Site(cluster)
         yield made
         for each in made.listeners:
             with contextlib.suppress(OSError):
                 each.shutdown(socket.SHUT_RDWR)
+    lab.SHARE_UDP.write_text("0")
 
 
 @pytest.fixture
