@@ -94,7 +94,7 @@ bool Arbiter::is_leased_to_stranger(Time now, const IpAddress& address) const {
 }
 
 Time Arbiter::end_for(Time now, const IpAddress& address) const {
-    if (!grants_.ends.contains(address) && is_leased_to_stranger(now, address)) return {};
+    if (!grants_.ends.contains(address) && is_leased_to_stranger(now, address) && !may_force(now, address)) return {};
     auto reason = promises_.end_of(address);
     if (now >= promises_.bound_until(address, grants_.ends.contains(address))) {
         reason = std::max(reason, lease_.end_of(address));
