@@ -46,13 +46,11 @@ constexpr std::array kCommonKeys{
             .doc = "With `true`, the check demands TLS and verifies the certificate. With `false`, it never uses TLS.",
             .example = "true",
             .otherwise = "TLS if the server offers it, without verification"},
-    KeySpec{
-        .key = "verify",
-        .type = ValueType::boolean,
-        .doc =
-            "With `tls = true`: whether the server's certificate must be valid, trusted and issued for the right name.",
-        .example = "false",
-        .otherwise = "true"}};
+    KeySpec{.key = "verify",
+            .type = ValueType::boolean,
+            .doc = "With `tls = true`: whether the client library verifies the certificate and its name.",
+            .example = "false",
+            .otherwise = "true"}};
 
 Result<void> read_tls(const Params& params, Login& login) {
     if (!value_or<bool>(params, "tls", false)) {

@@ -69,6 +69,8 @@ def tables_with(number: int, place: str, setting: dict) -> dict:
     if place.startswith("check "):  # it fails, so that its reason quotes the echo
         kind = place.split()[1]
         needs = {"tcp": {"expect": "absent", "send": "ping"}, "udp": {"expect": "absent"}, "http": {"body": "absent"}}.get(kind, {})
+        if kind in ("mysql", "postgres"):
+            needs = {"query": "select 1", "expect": "absent"}
         return service(check={"kind": kind, "interval": "1s", "timeout": "1s", **needs, **setting})
     if place == "http_route":
         needs = {"respond": 200} if "body" in setting else {} if "redirect" in setting else {"servers": [ECHO]}

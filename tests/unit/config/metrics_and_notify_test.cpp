@@ -40,7 +40,7 @@ timeout = "1m30s"
 
 TEST(Observe, AnEmptyNotifyIsTheDefault) {
     EXPECT_EQ(good("[notify]\n"), Config{}) << "the default in the key table and that of the model differ";
-    EXPECT_EQ(good("[notify]\n").notify.events.size(), 18U);
+    EXPECT_EQ(good("[notify]\n").notify.events.size(), 19U);
 }
 
 TEST(Observe, CommandsAreAbsolutePaths) {

@@ -39,6 +39,11 @@ std::vector<state::AlertKind> kinds_with(unsigned seed, const std::string& sente
         if (random.below(2) == 0) problems.push_back({static_cast<state::Cause>(i), sentence, "subject"});
     facts.file.warnings = {{sentence, "", "fix it", random.make<state::HostFault>()}};
     facts.now->daemon.config.path.clear();  // commands quote it
+    for (auto& service : facts.now->services)
+        for (auto& server : service.servers) {  // the JSON lacks these facts
+            server.is_primary = random.below(2) == 0;
+            if (random.below(2) == 0) server.obstacle = sentence;
+        }
     sum_up(*facts.now, problems);
     std::vector<state::AlertKind> out;
     for (const auto& list : {facts.now->daemon.alerts, diagnose(facts)})
