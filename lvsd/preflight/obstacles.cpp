@@ -55,6 +55,7 @@ public:
         auto before = among(way_.entrances);
         if (before && before->is_total && before->kind != Obstacle::Kind::closed_port) return before;
         auto behind = among(way_.servers);
+        if (!before && !behind && search_ == Search::all) return doubt();
         return !before || (behind && (behind->is_total || search_ == Search::all)) ? behind : before;
     }
 
@@ -187,6 +188,63 @@ private:
                         fmt::format("a port forward takes the clients of {} away (rule {})",
                                     to_string(Endpoint{*packet.destination, packet.port}), *rule),
                         "nft -a list ruleset  # limit the rule to another address; with Docker: -p ADDRESS:PORT:PORT"};
+    }
+
+    // ---- warnings about hosts that may well work -----------------------------------------------------------
+
+    [[nodiscard]] Found doubt() const {
+        if (!is_ipvs()) return std::nullopt;
+        for (const auto& entrance : way_.entrances) {
+            if (entrance.address.address.is_loopback()) continue;
+            if (auto found = invalid_segments(entrance.address)) return found;
+            if (auto found = hidden_clients(entrance.address.address)) return found;
+        }
+        return std::nullopt;
+    }
+
+    [[nodiscard]] bool is_remote(const Way::Server& server) const {
+        return !server.address.address.is_loopback() && !network_.addresses.contains(server.address.address);
+    }
+
+    // Conntrack misses the SYN-ACK, unless this director is also a router or a bridge for the servers.
+    [[nodiscard]] Found invalid_segments(const Endpoint& service) const {
+        if (!network_.conntrack || way_.protocol != model::Protocol::tcp) return std::nullopt;
+        const auto is_direct = [this](const Way::Server& each) { return !is_nat(each.forward) && is_remote(each); };
+        if (std::ranges::none_of(way_.servers, is_direct)) return std::nullopt;
+        auto packet = packet_of_service();
+        packet.destination = service.address;
+        packet.port = service.port;
+        if (firewall::dropping_chain(ruleset_, packet)) return std::nullopt;  // the port is closed
+        packet.is_invalid = true;
+        const auto chain = firewall::dropping_chain(ruleset_, packet);
+        if (!chain) return std::nullopt;
+        return Obstacle{Obstacle::Kind::responses,
+                        fmt::format("the firewall accepts only the SYN of a client (chain {}); the rest is `ct state "
+                                    "invalid` while net.ipv4.vs.conntrack is 1 and the responses bypass this director",
+                                    *chain),
+                        accepting_command(*chain, 'd', to_string(service.address), service.port), false};
+    }
+
+    // The kernel routes a response before IPVS gives it the VIP as its source. But all clients may be near.
+    [[nodiscard]] Found hidden_clients(const IpAddress& vip) const {
+        // These addresses of RFC 5737 and RFC 3849 stand for the Internet.
+        const auto far = *IpAddress::parse(vip.is_v4() ? "203.0.113.254" : "2001:db8:ffff::1");
+        if (network_.route({.to = far}).kind != FoundRoute::Kind::none) return std::nullopt;
+        const auto route_from = [&](const IpAddress& source) {
+            return network_.route({far, source, network_.addresses.contains(source) ? "" : "lo"});
+        };
+        const auto lacks_route = [&](const Way::Server& server) {
+            const bool is_forwarded = server.forward == Forward::nat ||
+                                      (server.forward == Forward::fullnat && network_.module == Network::Module::stock);
+            return is_forwarded && is_remote(server) && route_from(server.address.address).hops.empty();
+        };
+        const auto route = route_from(vip);
+        if (route.hops.empty() || std::ranges::none_of(way_.servers, lacks_route)) return std::nullopt;
+        return Obstacle{Obstacle::Kind::route,
+                        fmt::format("only policy routing leads to remote clients ({}); the responses of the real "
+                                    "servers need a route before they get the source {}",
+                                    first_hop(route), to_string(vip)),
+                        fmt::format("ip{} route add default {}", vip.is_v4() ? "" : " -6", first_hop(route)), false};
     }
 
     // ---- to the server and back ----------------------------------------------------------------------------

@@ -27,7 +27,9 @@ netlink::Message route_request(const RouteQuery& query) {
     auto request = netlink::make_message(RTM_GETROUTE, 0, header);
     nla_put_addr(request.get(), RTA_DST, netlink::make_address(query.to).get());
     if (query.from) nla_put_addr(request.get(), RTA_SRC, netlink::make_address(*query.from).get());
-    if (!query.interface.empty()) nla_put_u32(request.get(), RTA_OIF, interface_index(query.interface));
+    // The kernel routes a source that this host lacks only for a packet that arrives. "lo" with a source asks for that.
+    const auto side = query.from && query.interface == "lo" ? RTA_IIF : RTA_OIF;
+    if (!query.interface.empty()) nla_put_u32(request.get(), side, interface_index(query.interface));
     nla_put_u32(request.get(), RTA_MARK, query.mark);
     if (query.tcp_port == 0) return request;
     nla_put_u8(request.get(), RTA_IP_PROTO, IPPROTO_TCP);

@@ -94,6 +94,24 @@ def test_a_route_that_only_the_check_has(cluster, rule, key):
     assert check(cluster, **settings) == ([], [])
 
 
+@pytest.mark.parametrize("has_vip", [True, False])
+def test_nat_warns_if_only_a_rule_for_the_vip_leads_to_the_clients(cluster, has_vip):
+    d1, vip = cluster["d1"], cluster.topology.vip
+    d1.sysctl({"net.ipv4.ip_forward": 1, "net.ipv4.conf.all.rp_filter": 2, "net.ipv4.conf.lo.forwarding": 1})
+    if has_vip:
+        d1.run(f"ip address add {vip}/24 dev eth0".split())
+    assert check(cluster) == ([], []), "all clients are neighbours"
+    d1.run(["sh", "-ec", f"ip rule add from {vip} lookup 7; ip route add default via 10.77.0.254 table 7"])
+    [], [warning] = check(cluster)
+    assert "only policy routing leads to remote clients" in warning["message"]
+    assert check(cluster, more='forward = "dr"') == check(cluster, more='forward = "proxy"') == ([], [])
+    d1.run("ip rule add from 10.78.0.0/24 lookup 7".split())
+    assert check(cluster) == ([], []), "the responses have a rule, too"
+    d1.run("ip rule del from 10.78.0.0/24 lookup 7".split())
+    d1.run(warning["command"].split())
+    assert check(cluster) == ([], [])
+
+
 def test_a_master_whose_port_a_container_takes_gives_way(cluster):
     cluster["s1"].serve("web", "0.0.0.0:80")
     more = 'forward = "proxy"\ncheck = { kind = "tcp" }'

@@ -140,6 +140,26 @@ TEST(HostFacts, AFirewallThatDropsWhatItDoesNotKnow) {
     EXPECT_EQ(obstacle_of(nat, map, true), "");
 }
 
+TEST(HostFacts, DirectRoutingWithConntrackHasInvalidSegments) {
+    LVS_NEEDS(can_load_rules());
+    const auto found = [](model::Forward forward, bool conntrack, const std::string& first_rule = "") {
+        auto ways = preflight::ways_of(with(forward));
+        ways.front().entrances.front().interface = "eth0";
+        const preflight::Network network{.conntrack = conntrack,
+                                         .route = [](const preflight::RouteQuery&) { return preflight::FoundRoute{}; }};
+        const auto rules = loaded("table inet t { chain c { type filter hook input priority 0; " + first_rule +
+                                  "ct state invalid drop; }; }");
+        return find_obstacles(ways, rules, network, preflight::Search::all)["web"];
+    };
+    for (const auto forward : {model::Forward::dr, model::Forward::tun}) {
+        EXPECT_THAT(found(forward, true).text, HasSubstr("chain inet t c"));
+        EXPECT_FALSE(found(forward, true).is_total) << "the responses may pass this director";
+        EXPECT_EQ(found(forward, true, "tcp dport 80 accept; ").text, "");
+        EXPECT_EQ(found(forward, false).text, "");
+    }
+    EXPECT_EQ(found(model::Forward::nat, true).text, "");
+}
+
 TEST(HostFacts, FewBucketsAreAHintUntilTheyAreCrowded) {
     const auto nat = with(model::Forward::nat);
     preflight::HostFacts facts;
