@@ -12,6 +12,38 @@ namespace {
 
 constexpr std::uint64_t kTwinEvery = 8;   // histories
 constexpr std::uint64_t kCutsEvery = 16;  // half of those with a key
+constexpr std::uint64_t kWatchEvery = 4;
+
+// `watch = true`: a server refuses its idle connection. It leaves before any verdict, and returns after one good run.
+void refuse_watch(World& world) {
+    if (world.run_twin({}, false).empty()) return;  // this brings the first director to rest
+    auto& host = world.hosts.front();
+    const auto config = *host.daemon->desired().config;
+    const auto checks = host.daemon->desired().checks.value;
+    for (const auto& service : config.services) {
+        if (!service.runs_on(model::Planes::ipvs) || service.select != model::Select::all) continue;
+        const auto serving = [&] {
+            std::set<Endpoint> out;
+            const auto status = host.daemon->status();
+            for (const auto& each : status.services)
+                for (const auto& server : each.servers)
+                    if (each.name == service.name && server.effective_weight > 0) out.insert(server.address);
+            return out;
+        };
+        if (serving().size() < 2) continue;
+        const auto victim = *serving().begin();
+        for (const bool refuses : {true, false}) {
+            world.dead.clear();
+            if (refuses) world.dead.insert(victim.address);
+            for (const auto& check : checks)
+                if (check.target == victim)
+                    host.daemon->handle(director::CheckRun{check.id, {world.now, !refuses, refuses}, {}});
+            world.wait(2s);
+            if (serving().contains(victim) == refuses)
+                world.fail(host, "the weight of " + to_string(victim) + " does not follow its watch");
+        }
+    }
+}
 
 class ClusterSimulation {
 public:
@@ -23,6 +55,8 @@ public:
             if (auto failure = attempt_apart(&World::run_cuts, with_transcript_); !failure.empty()) return failure;
         if (has_snapshots(seed_))
             if (auto failure = attempt_apart(&World::run_restore, with_transcript_); !failure.empty()) return failure;
+        if (seed_ % kWatchEvery == 2)
+            if (auto failure = attempt_apart(refuse_watch, with_transcript_); !failure.empty()) return failure;
         if (!with_transcript_) return attempt(actions_, false);
         if (!attempt(actions_, false).empty()) shrink();
         return attempt(actions_, true);
