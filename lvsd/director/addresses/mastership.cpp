@@ -243,7 +243,9 @@ void Mastership::read_routers(Time now, Group& group) const {
     if (group.has_failed_over) own.priority = std::min<std::uint8_t>(own.priority, vrrp::kMaxPenalizedPriority + 1);
     if (now >= group.yielded + peers::kSilence || (own.is_master && !before.first)) own.successor = 0;
     own.misses_adverts = group.overdue != 0;
-    own.is_behind = is_behind_.value;
+    // A master that has just restarted counts as behind only because it has not heard the members yet.
+    const bool is_resuming = own.is_master && now < *begun_ + kFirstListen;
+    own.is_behind = is_behind_.value && !is_resuming;
     own.drain_time = drain_time_.value;
     own.pools = group.health.pools;
     own.unserved = group.health.unserved;
