@@ -103,6 +103,7 @@ void join_pools(VirtualService& service, std::span<Pool* const> pools, const End
     }
     for (auto* use : uses)
         if (use->checks == server.checks) use->checks.reset();
+    settle_route_weights(service);
     order_by_pools(service);
 }
 

@@ -201,12 +201,16 @@ private:
             RouteValues(fields, files_, report_).read(entry);
             if (const auto* name = fields.get<std::string>("group"); name != nullptr && groups_.contains(*name))
                 entry.pool.group = groups_.at(*name);
-            const auto checks = checks_.read(fields, where);
+            auto checks = checks_.read(fields, where);
+            const auto header = entry.route.settings.proxy_protocol;
+            if (header && !checks && !out.checks.empty()) checks = out.checks;
+            if (header && checks) inherit_proxy_protocol(*checks, *header, checks_.kinds());
             if (checks) entry.pool.checks = checks_in(*checks);
             const List none, *list = servers_in(*fields.table);
             for (const auto& item : list != nullptr ? *list : none)
                 if (auto server = read_server(item, out)) {
                     if (!server->checks) server->checks = checks;
+                    if (header && server->checks) inherit_proxy_protocol(*server->checks, *header, checks_.kinds());
                     add_server(out, entry.pool, std::move(*server), report_);
                 }
             add_route(out.service, std::move(entry));
@@ -464,6 +468,7 @@ VirtualService plain(ServiceDraft&& draft) {
         service.servers.push_back(plain(std::move(server), checks));
     if (draft.sorry_server) service.sorry_server = plain(std::move(*draft.sorry_server), {});
     settle_route_checks(service, checks);
+    settle_route_weights(service);
     merge_pools(service);
     set_added_servers(service, plain(std::move(draft.added_servers), checks));
     return std::move(service);

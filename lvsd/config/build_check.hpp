@@ -43,6 +43,8 @@ public:
         return out;
     }
 
+    [[nodiscard]] std::span<const KindSpec> kinds() const { return kinds_; }
+
 private:
     std::vector<CheckDraft> read_list(const Value& value, std::string_view where) {
         std::vector<CheckDraft> out;

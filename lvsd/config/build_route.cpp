@@ -134,6 +134,8 @@ void add_server(ServiceDraft& service, Pool& pool, ServerDraft&& server, Report&
         return report.add(server.place,
                           "a server of a route cannot have port 0, expected a port from 1 to 65535 or none");
     if (server.checks) own.checks = checks_in(*server.checks);
+    own.weight = server.server.weight;
+    own.upper_threshold = server.server.upper_threshold;
     const auto [at, is_new] = service.route_servers.try_emplace({own.host, own}, service.servers.size());
     if (is_new) {
         service.servers.push_back(std::move(server));
@@ -143,6 +145,9 @@ void add_server(ServiceDraft& service, Pool& pool, ServerDraft&& server, Report&
     if (std::ranges::any_of(pool.servers,
                             [&](const auto& each) { return each.endpoint() == own && each.host == own.host; }))
         return report.add(server.place, fmt::format("server {} is twice in this route; remove one", address));
+    server.server.weight = known.server.weight = std::max(known.server.weight, *own.weight);
+    server.server.upper_threshold = known.server.upper_threshold =
+        std::max(known.server.upper_threshold, *own.upper_threshold);
     if (known.server != server.server)
         return report.add(server.place,
                           fmt::format("server {} has other settings on {}; write it the same in every route", address,
@@ -179,6 +184,32 @@ void settle_route_checks(VirtualService& service, const std::vector<Check>& of_s
             else if (!each.checks)
                 each.checks = of_service;
         }
+}
+
+void settle_route_weights(VirtualService& service) {
+    const auto servers = servers_by_reference(service);
+    std::set<ServerReference> weighed_apart, limited_apart;
+    for (auto& pool : service.pools)
+        for (auto& each : pool.servers) {
+            const auto& whole = *servers.at({each.host, each});
+            each.weight = each.weight.value_or(whole.weight);
+            each.upper_threshold = each.upper_threshold.value_or(whole.upper_threshold);
+            if (each.weight != whole.weight) weighed_apart.emplace(each.host, each.endpoint());
+            if (each.upper_threshold != whole.upper_threshold) limited_apart.emplace(each.host, each.endpoint());
+        }
+    for (auto& pool : service.pools)
+        for (auto& each : pool.servers) {
+            if (!weighed_apart.contains({each.host, each})) each.weight.reset();
+            if (!limited_apart.contains({each.host, each})) each.upper_threshold.reset();
+        }
+}
+
+void inherit_proxy_protocol(std::vector<CheckDraft>& checks, ProxyProtocol version, std::span<const KindSpec> kinds) {
+    for (auto& [check, place] : checks) {
+        const auto kind = std::ranges::find(kinds, std::string_view(check.kind), &KindSpec::kind);
+        const bool is_tcp = kind != kinds.end() && kind->speaks != nullptr && kind->speaks(check.params) == "tcp";
+        if (is_tcp && !check.proxy_protocol && !check.address && !check.port) check.proxy_protocol = version;
+    }
 }
 
 std::map<ServerReference, const RealServer*> servers_by_reference(const VirtualService& service) {

@@ -287,6 +287,14 @@ public:
             };
             add_flat(out, part, model::http_route_members(), &entry, plain, &usual);
             if (pool.checks) add_flat(out, " of " + part, *pool.checks);
+            for (const auto& each : pool.servers) {
+                if (!each.weight && !each.upper_threshold) continue;
+                auto own = inherited;
+                own.weight = each.weight.value_or(own.weight);
+                own.upper_threshold = each.upper_threshold.value_or(0);
+                add_server(fmt::format("server {} of {}", written_address(*servers.at({each.host, each})), part), own,
+                           false);
+            }
         }
         for (const auto& [name, group] : groups_of(service))
             add_flat(out, "group " + name, model::group_members(), group);
@@ -541,7 +549,9 @@ private:
             const auto entry = entry_of(service, route);
             const auto& pool = entry.pool;
             const auto print = [&](const PoolServer& each) {
-                const auto& whole = *servers.at({each.host, each});
+                auto whole = *servers.at({each.host, each});
+                whole.weight = each.weight.value_or(whole.weight);
+                whole.upper_threshold = each.upper_threshold.value_or(whole.upper_threshold);
                 const auto& checks = each.checks ? *each.checks : whole.checks;
                 return server(service, whole, (pool.checks ? checks != *pool.checks : !shared) ? &checks : nullptr,
                               pool.checks.has_value());

@@ -82,6 +82,8 @@ public:
         check_headers(rules.request, "headers");
         check_headers(rules.response, "response_headers");
         check_limit(rules.rate_limit);
+        check_basic_auth(rules.basic_auth);
+        check_compression(settings.compression);
         check_server_tls(settings.tls);
         if (!parse_request_key(settings.hash_by) && fields_.given("hash_by")) refuse_key("hash_by", settings.hash_by);
         if (scheduler != "sh" && scheduler != "mh" && &rules != &service_.proxy.rules)
@@ -96,6 +98,7 @@ public:
 
     void check_route(const HttpRoute& route) {
         groups_ = 0;
+        check_servers_up(route.match);
         if (route.match.passes_tls()) return check_passed(route);
         check_match(route.match);
         check_action(route);
@@ -126,19 +129,29 @@ private:
                            key, in_quotes(value)));
     }
 
-    void check_template(std::string_view key, std::string_view text) {
+    // `groups`: how many the regular expression of this key has.
+    void check_template(std::string_view key, std::string_view text, std::size_t groups = 0) {
         const auto parsed = parse_template(text);
         if (!parsed) return refuse(key, fmt::format("`{}` has {}, {}", key, in_quotes(text), parsed.error().context));
         if (parsed->has(Variable::server) && !key.contains("response"))
             refuse(key, fmt::format("`{}` has ${{server}}, which only the headers of a response can have", key));
-        const bool may_have_groups = key == "rewrite" || key == "redirect";
+        if (parsed->has(Variable::response_header) && !key.contains("response"))
+            refuse(key, fmt::format("`{}` has a header of the response, which has not come yet; write ${{header:NAME}}",
+                                    key));
+        if (parsed->reads_request_headers() && key == "rewrite")
+            refuse(key, "`rewrite` cannot have a header, because a client could then choose any path; remove it");
         for (const auto& part : parsed->parts) {
-            if (part.group > (may_have_groups ? groups_ : 0))
+            if (part.variable > Variable::group && part.variable != Variable::none && !is_header_name(part.name))
+                refuse(key, fmt::format("`{}` has {} in a variable, expected the name of a header", key,
+                                        in_quotes(part.name)));
+            if (part.group > groups && key.starts_with("replace_"))
+                refuse(key, fmt::format("`{}` has ${{{}}}, but its expression has fewer groups", key, part.group));
+            else if (part.group > groups)
                 refuse(key,
                        fmt::format("`{}` has ${{{}}}, which needs `rewrite` or `redirect`, and a `path_regex` with "
                                    "that many groups",
                                    key, part.group));
-            for (std::size_t i = 1; may_have_groups && i < part.text.size() && groups_ != 0; ++i)
+            for (std::size_t i = 1; i < part.text.size() && groups != 0; ++i)
                 if (consists_of(part.text.substr(i - 1, 1), "$\\") && consists_of(part.text.substr(i, 1), "1-9"))
                     refuse(key, fmt::format("`{}` has {}; write ${{{}}} for a group", key, part.text.substr(i - 1, 2),
                                             part.text[i]));
@@ -154,6 +167,68 @@ private:
                 else
                     check_template(key, text);
             }
+        for (const auto& text : rules.replace)
+            check_replacement(fmt::format("replace_{}", suffix), text);
+    }
+
+    void check_replacement(std::string_view key, std::string_view text) {
+        const auto rule = parse_replacement(text);
+        const auto fault = rule && is_header_name(rule->name)
+                               ? header_fault(rule->name + ": " + rule->value, true, true)
+                               : "expected \"Name ~ regular expression => value\"";
+        if (!fault.empty()) return refuse(key, fmt::format("`{}` contains {}, {}", key, in_quotes(text), fault));
+        check_template(key, rule->value, check_regex(key, rule->regex));
+    }
+
+    // A bad line in the file locks out its user, but does not stop lvsd. No message shows a line.
+    void check_basic_auth(const BasicAuth& auth) {
+        if (!auth.is_given()) needs("basic_auth_realm", "`basic_auth`");
+        if (!consists_of(auth.realm, " -~") || auth.realm.contains('"') || auth.realm.contains('\\'))
+            refuse("basic_auth_realm", "`basic_auth_realm` must be ASCII without quotes and backslashes; change it");
+        for (std::size_t i = 0; i < auth.users.size(); ++i)
+            if (parse_users(auth.users[i]).hashes.size() != 1)
+                refuse(
+                    "basic_auth_users",
+                    fmt::format("item {} of `basic_auth_users` is invalid, expected a line of `htpasswd -nB`", i + 1));
+        if (!auth.file.text) return;
+        const auto users = parse_users(*auth.file.text);
+        if (!users.bad_lines.empty())
+            warn("basic_auth", fmt::format("line {} of {} has no hash of bcrypt, yescrypt or SHA-2, so its user cannot "
+                                           "log in ({} in all); set the password with `htpasswd -B`",
+                                           users.bad_lines.front(), in_quotes(auth.file.path), users.bad_lines.size()));
+        else if (users.hashes.empty() && auth.users.empty())
+            warn("basic_auth", "`basic_auth` has no user, so nobody is served");
+    }
+
+    void check_compression(const Compression& compression) {
+        const auto compresses = [](const HttpRoute& route) { return route.settings.compression.is_on; };
+        const bool is_used =
+            compression.is_on || (fields_.given("routes") && std::ranges::any_of(service_.routes, compresses));
+        for (const auto key : {"compress_types", "compress_level", "compress_min_size"})
+            if (!is_used && fields_.given(key))
+                warn(key, fmt::format("`{}` has no effect without `compress = true`; add that, or remove it", key));
+        for (const auto& type : compression.types)
+            if (fields_.given("compress_types") && type != "*" &&
+                (type.empty() || type.contains('*') || !is_visible(type)))
+                refuse("compress_types",
+                       fmt::format("`compress_types` has {}, expected the beginning of a type such as \"text/\"",
+                                   in_quotes(type)));
+    }
+
+    void check_servers_up(const RouteMatch& match) {
+        for (const auto& text : match.servers_up) {
+            const auto condition = parse_health_condition(text);
+            const auto is_named = [&condition](const HttpRoute& route) {
+                return route.name == condition->route && takes_servers(route);
+            };
+            if (!condition)
+                refuse("servers_up",
+                       fmt::format(R"(`servers_up` has {}, expected "ROUTE < 2" or "ROUTE >= 2")", in_quotes(text)));
+            else if (std::ranges::none_of(service_.routes, is_named))
+                refuse("servers_up",
+                       fmt::format("`servers_up` names {}, but no route with servers in this service has that `name`",
+                                   in_quotes(condition->route)));
+        }
     }
 
     void check_limit(const RateLimit& limit) {
@@ -246,7 +321,7 @@ private:
         if (route.path.strips_prefix && paths.front().text.empty() && paths.size() == 1)
             needs("strip_prefix", "`path` or `path_prefix`");
         if (rewrite.empty()) return;
-        check_template("rewrite", rewrite);
+        check_template("rewrite", rewrite, groups_);
         if (!is_visible(rewrite) || rewrite.contains('#') || (!rewrite.starts_with('/') && !rewrite.starts_with("${")))
             refuse("rewrite", fmt::format("`rewrite` is {}, expected a path such as \"/v2/\"", in_quotes(rewrite)));
         const bool is_partial = route.match.regex.empty() && !rewrite.contains("${path}");
@@ -292,7 +367,7 @@ private:
                    fmt::format("`redirect_status` is {}, expected 301, 302, 303, 307 or 308", action.status));
         const auto& url = action.url;
         if (url.empty() || url == "https") return;
-        check_template("redirect", url);
+        check_template("redirect", url, groups_);
         if (!is_visible(url) || !(url.starts_with('/') || url.starts_with("${") || url.contains("://")))
             refuse("redirect", fmt::format(R"(`redirect` is {}, expected "https", a URL or a path such as "/new/")",
                                            in_quotes(url)));
@@ -363,7 +438,7 @@ std::string detour_to(const std::string& guarded, const HttpRoute& open) {
 void warn_of_detours(const ServiceDraft& draft, Report& report) {
     const auto& routes = draft.service.routes;
     const auto access_of = [](const Rules& rules) {
-        return std::tie(rules.allow, rules.deny, rules.rate_limit, rules.needs_client_certificate);
+        return std::tie(rules.allow, rules.deny, rules.rate_limit, rules.needs_client_certificate, rules.basic_auth);
     };
     std::set<std::string> named;
     std::vector<std::size_t> guards;
@@ -395,7 +470,7 @@ void warn_of_unguarded_hosts(const ServiceDraft& draft, Report& report) {
     const auto& routes = draft.service.routes;
     const auto refuses = [](const HttpRoute& route) {
         return route.rules.filters_clients() || route.rules.needs_client_certificate ||
-               fixed_status(route.action) >= 400;
+               route.rules.basic_auth.is_given() || fixed_status(route.action) >= 400;
     };
     std::set<std::pair<Endpoint, std::string>> of_any_host;            // servers, by address and host name
     std::set<std::pair<std::vector<std::string>, std::string>> named;  // hosts and path

@@ -319,6 +319,10 @@ void add_server(ServiceDraft& service, Pool& pool, ServerDraft&& server, Report&
 void number_routes(std::vector<HttpRoute>& routes);  // sets HttpRoute::number
 // Leaves PoolServer::checks only where they differ from those of the server. Call it when the servers are complete.
 void settle_route_checks(VirtualService& service, const std::vector<Check>& of_service);
+// Likewise for the weight and the limit, which stay in all pools of a server if they differ in one.
+void settle_route_weights(VirtualService& service);
+// Gives the `proxy_protocol` of a route to the checks that connect to the server's own address and port.
+void inherit_proxy_protocol(std::vector<CheckDraft>& checks, ProxyProtocol version, std::span<const KindSpec> kinds);
 [[nodiscard]] std::vector<Check> checks_in(const std::vector<CheckDraft>& drafts);
 [[nodiscard]] std::map<ServerReference, const RealServer*> servers_by_reference(const VirtualService& service);
 // groups.cpp

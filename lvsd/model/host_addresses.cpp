@@ -64,7 +64,7 @@ void resolve(VirtualService& service, const HostAddresses& known, std::vector<st
                 if (!taken.insert(server.address).second) continue;
                 auto& whole = service.servers[places.at(server.address)];
                 if (conflicts != nullptr && !server.host.empty() && !is_overridden(server) &&
-                    (whole.weight != server.weight || whole.tier != server.tier))
+                    ((whole.weight != server.weight && !written.weight) || whole.tier != server.tier))
                     conflicts->push_back(
                         fmt::format("{} of {} is in several routes, but has one weight and tier: {} and {}, not {} and "
                                     "{} as {} has it",
@@ -72,6 +72,8 @@ void resolve(VirtualService& service, const HostAddresses& known, std::vector<st
                                     server.weight.value(), server.tier, written.host));
                 const auto& checks = pool.servers.emplace_back(server.address, whole.host).checks =
                     written.checks.value_or(server.checks);
+                pool.servers.back().weight = written.weight;
+                pool.servers.back().upper_threshold = written.upper_threshold;
                 for (const auto& check : *checks)
                     if (std::ranges::count(whole.checks, check) == 0) whole.checks.push_back(check);
             }

@@ -138,9 +138,38 @@ constexpr std::array kProxy{
     KeyRow(only_on(Planes::http), Audience::everybody, Impact::visible,
            of_proxy<&ProxySettings::merges_slashes>(
                {.key = "merge_slashes",
-                .doc = "Only with `routes`: repeated slashes in a path become one. Turn it off for servers whose paths "
-                       "contain URLs or the keys of objects. The rules of the route for the merged path still apply.",
+                .doc = "Only with `routes`: repeated slashes become one in the normal form of a path, which routes "
+                       "match and `strip_prefix` and `rewrite` change. The rules of the route for the merged path "
+                       "still apply.",
                 .example = "false"})),
+    KeyRow(only_on(Planes::http), Audience::everybody, Impact::visible,
+           of_proxy<&ProxySettings::speaks_http2>(
+               {.key = "http2",
+                .doc = "Only with `routes`: clients may speak HTTP/2. A change applies to new connections.",
+                .example = "false"})),
+    KeyRow(only_on(Planes::http), Audience::everybody, Impact::visible,
+           of_proxy<&ProxySettings::http2_max_streams>(
+               {.key = "http2_max_streams",
+                .min = 1,
+                .max = 10'000,
+                .doc = "Only with `routes`: how many requests a client may have at a time on one HTTP/2 connection. "
+                       "A change applies to new connections.",
+                .example = "1000"})),
+    KeyRow(only_on(Planes::layer7), Audience::everybody, Impact::visible,
+           of_proxy<&ProxySettings::separates_limits>(
+               {.key = "separate_limits",
+                .doc = "Only with `routes`: each pool counts only its own requests against the `upper_threshold` of "
+                       "a server, as backends do in HAProxy. That is always so for a server whose pools give it "
+                       "different limits.",
+                .example = "true"})),
+    KeyRow(only_on(Planes::proxy).never_skipped().no_late_binding(), Audience::everybody, Impact::visible,
+           of_proxy<&ProxySettings::max_connections>(
+               {.key = "max_connections",
+                .min = 0,
+                .max = 10'000'000,
+                .doc = "Only with `routes` or `forward = \"proxy\"`: how many connections all clients together may "
+                       "have at a time on one director. Further ones wait in the accept queue. 0 means no limit.",
+                .example = "2000"})),
     KeyRow(only_on(Planes::proxy).never_skipped().no_late_binding(), Audience::everybody, Impact::visible,
            of_proxy<&ProxySettings::max_client_connections>(
                {.key = "max_client_connections",

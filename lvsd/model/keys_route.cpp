@@ -127,6 +127,12 @@ constexpr std::array kMatchRows{
                {.key = "client",
                 .doc = "The route is only for these clients, written as in `allow`. Others take another route.",
                 .example = R"("10.0.0.0/8")"}))),
+    KeyRow(only_on(Planes::layer7), Audience::everybody, Impact::visible,
+           of_match<&RouteMatch::servers_up>(one_or_more(
+               {.key = "servers_up",
+                .doc = "The route matches only while all these conditions hold: `ROUTE < NUMBER` or `ROUTE >= "
+                       "NUMBER`. They count the servers that get requests from the route with this `name`.",
+                .example = R"("main < 2")"}))),
     KeyRow(
         only_on(Planes::layer7), Audience::everybody, Impact::visible,
         of_match<&RouteMatch::priority>({.key = "priority",
@@ -223,6 +229,40 @@ constexpr std::array kSettingRows{
                 .doc = "The part of a request that the schedulers `sh` and `mh` hash in a route: `client`, `path`, "
                        "`header NAME`, `cookie NAME` or `query NAME`. For a request without it, the client counts.",
                 .example = R"("cookie session")"}))),
+    KeyRow(only_on(Planes::proxy).needing(Needs::servers), Audience::everybody, Impact::visible,
+           brief(member<To..., &RouteSettings::retries>(
+               {.key = "retries",
+                .min = 0,
+                .max = 100,
+                .doc = "How often lvsd-proxy tries again after a server has failed. Other servers come first. If no "
+                       "server has accepted the connection, it tries the same ones again after a second.",
+                .example = "3",
+                .otherwise = "up to three servers, each once"}))),
+    KeyRow(only_on(Planes::http).needing(Needs::servers), Audience::everybody, Impact::visible,
+           brief(member<To..., &RouteSettings::compression, &Compression::is_on>(
+               {.key = "compress",
+                .doc = "lvsd-proxy compresses the responses of servers with gzip, for clients that accept it.",
+                .example = "true"}))),
+    KeyRow(only_on(Planes::http).needing(Needs::servers), Audience::everybody, Impact::visible,
+           brief(member<To..., &RouteSettings::compression, &Compression::types>(one_or_more(
+               {.key = "compress_types",
+                .doc = "Only with `compress`: the Content-Type must begin with one of these. `*` means any.",
+                .example = R"(["text/", "application/json"])",
+                .otherwise = "text, JSON, JavaScript, XML, SVG and WebAssembly"})))),
+    KeyRow(only_on(Planes::http).needing(Needs::servers), Audience::everybody, Impact::visible,
+           brief(member<To..., &RouteSettings::compression, &Compression::level>(
+               {.key = "compress_level",
+                .min = 1,
+                .max = 9,
+                .doc = "Only with `compress`: the level of zlib. 1 is the fastest, and 9 the smallest.",
+                .example = "6"}))),
+    KeyRow(only_on(Planes::http).needing(Needs::servers), Audience::everybody, Impact::visible,
+           brief(member<To..., &RouteSettings::compression, &Compression::min_size>(
+               {.key = "compress_min_size",
+                .min = 0,
+                .max = 1'000'000'000,
+                .doc = "Only with `compress`: a response with a smaller Content-Length stays as it is, in bytes.",
+                .example = "1024"}))),
     KeyRow(only_on(Planes::tcp | Planes::http).never_skipped().needing(Needs::servers), Audience::everybody,
            Impact::visible,
            brief(member<To..., &RouteSettings::tls, &ServerTls::is_on>(
@@ -274,8 +314,9 @@ constexpr std::array kHeaderRows{
                 .max = 32,
                 .doc = "Headers for each request, as `Name: value`. They replace headers of the same name. A value can "
                        "have the variables ${client}, ${client_port}, ${client_subject}, ${scheme}, ${host}, "
-                       "${authority}, ${port}, ${path}, ${query} and ${request_id}. The header rules of a route apply "
-                       "after those of its service.",
+                       "${authority}, ${port}, ${path}, ${query} and ${request_id}. ${header:NAME} is a header as the "
+                       "client has sent it, and ${header_last:NAME} the last item of its list. The header rules of a "
+                       "route apply after those of its service.",
                 .example = R"(["X-Real-IP: ${client}"])"}))),
     KeyRow(only_on(Planes::http).needing(Needs::servers), Audience::nobody, Impact::visible,
            brief(member<To..., &Rules::request, &HeaderRules::add>(
@@ -291,13 +332,22 @@ constexpr std::array kHeaderRows{
                 .max = 32,
                 .doc = "The names of headers that are removed from each request.",
                 .example = R"(["X-Debug"])"}))),
+    KeyRow(only_on(Planes::http).needing(Needs::servers), Audience::nobody, Impact::visible,
+           brief(member<To..., &Rules::request, &HeaderRules::replace>(
+               {.key = "replace_headers",
+                .min = 1,
+                .max = 32,
+                .doc = "Changes headers of each request: `Name ~ regular expression => value`. A line in which the "
+                       "expression matches gets the value, with `${1}` to `${9}` for the groups and the variables of"
+                       " `set_headers`.",
+                .example = "['Host ~ ^www[.](.*) => ${1}']"}))),
     KeyRow(only_on(Planes::http), Audience::nobody, Impact::visible,
            brief(member<To..., &Rules::response, &HeaderRules::set>(
                {.key = "set_response_headers",
                 .min = 1,
                 .max = 32,
-                .doc = "Like `set_headers`, for each response of a server, of `respond` and of `redirect`. ${server} "
-                       "is the name or the address of the server.",
+                .doc = "Like `set_headers`, for each response of a server and of lvsd-proxy itself. ${server} "
+                       "is the name or the address of the server, and ${response_header:NAME} one of its headers.",
                 .example = R"(["Strict-Transport-Security: max-age=31536000"])"}))),
     KeyRow(only_on(Planes::http), Audience::nobody, Impact::visible,
            brief(member<To..., &Rules::response, &HeaderRules::add>(
@@ -313,6 +363,13 @@ constexpr std::array kHeaderRows{
                 .max = 32,
                 .doc = "The names of headers that are removed from each response.",
                 .example = R"(["Server"])"}))),
+    KeyRow(only_on(Planes::http), Audience::nobody, Impact::visible,
+           brief(member<To..., &Rules::response, &HeaderRules::replace>(
+               {.key = "replace_response_headers",
+                .min = 1,
+                .max = 32,
+                .doc = "Like `replace_headers`, for each response.",
+                .example = "['Location ~ ^http://(.*) => https://${1}']"}))),
     KeyRow(only_on(Planes::http), Audience::admins, Impact::visible,
            with_content<To...>(brief(member<To..., &Rules::error_pages>(
                {.key = "error_pages",
@@ -344,6 +401,26 @@ constexpr std::array kGuardRows{
                {.key = "require_client_certificate",
                 .doc = "Only with `client_ca`: a request of a client without a certificate gets status 403.",
                 .example = "true"}))),
+    KeyRow(only_on(Planes::http).never_skipped(), Audience::everybody, Impact::visible,
+           brief(member<To..., &Rules::basic_auth, &BasicAuth::file>(
+               {.key = "basic_auth",
+                .doc = "A request needs the name and the password of a user in this file, as `htpasswd -B` writes "
+                       "it. Other requests get status 401. lvsd reads the file at each reload.",
+                .example = R"("/etc/lvsd/htpasswd")"}))),
+    KeyRow(only_on(Planes::http).never_skipped(), Audience::nobody, Impact::visible,
+           brief(member<To..., &Rules::basic_auth, &BasicAuth::users>(
+               {.key = "basic_auth_users",
+                .min = 1,
+                .max = kMaxItems,
+                .doc = "Users beside or instead of those of `basic_auth`, as the lines that `htpasswd -nB` prints.",
+                .example = R"(["ann:$2y$05$xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx"])"}))),
+    KeyRow(only_on(Planes::http), Audience::everybody, Impact::visible,
+           brief(member<To..., &Rules::basic_auth, &BasicAuth::realm>(
+               {.key = "basic_auth_realm",
+                .min = 1,
+                .max = 128,
+                .doc = "The name under which browsers remember the password of `basic_auth`.",
+                .example = R"("Staff")"}))),
     KeyRow(only_on(Planes::proxy).never_skipped(), Audience::everybody, Impact::visible,
            brief(member<To..., &Rules::rate_limit, &RateLimit::rate>(
                {.key = "rate_limit",
@@ -387,6 +464,22 @@ constexpr std::array kChoiceRows{
                        "need different names.",
                 .example = R"("server")",
                 .chars = kNameChars})),
+    KeyRow(only_on(Planes::http).needing(Needs::servers), Audience::everybody, Impact::visible,
+           inherited(
+               "none",
+               of_action<&ToPool::monitor>(
+                   {.key = "monitor",
+                    .min = 1,
+                    .max = 16384,
+                    .doc = "The servers get no requests from this route. lvsd-proxy responds with status 200 while at "
+                           "least so many of them are up, and otherwise with 503.",
+                    .example = "1"}))),
+    KeyRow(only_on(Planes::layer7).needing(Needs::servers), Audience::everybody, Impact::visible,
+           brief(member<&RouteEntry::route, &HttpRoute::settings, &RouteSettings::proxy_protocol>(
+               {.key = "proxy_protocol",
+                .doc = "As in a service, for the servers of this route and for their checks.",
+                .example = R"("v2")",
+                .otherwise = "the setting of the service"}))),
     KeyRow(only_on(Planes::layer7).needing(Needs::servers), Audience::everybody, Impact::visible,
            brief(inherited(
                "the setting of the service",
@@ -427,7 +520,8 @@ constexpr std::array kServerRows{
                       .type = ValueType::servers,
                       .min = 0,
                       .max = 16384,
-                      .doc = "The servers of this route. A server can be in several routes if only its checks differ.",
+                      .doc = "The servers of this route. A server can be in several routes if only its checks, "
+                             "its `weight` and its `upper_threshold` differ.",
                       .example = R"(["10.0.0.21:8080", { address = "10.0.0.22:8080", weight = 2 }])"})),
 };
 

@@ -17,6 +17,7 @@ bool has_nat_servers(const VirtualService& service) {
 // Later requests of a bound connection would get past the rules. The address of a TLS client never changes.
 std::string_view blocker_in(const VirtualService& service, const Rules& rules) {
     if (!rules.rate_limit.rate.empty()) return "`rate_limit`";
+    if (rules.basic_auth.is_given()) return "`basic_auth`";
     const bool is_per_request = !service.runs_on(Planes::tls) && &rules != &service.proxy.rules;
     return rules.filters_clients() && is_per_request ? "`allow` or `deny` in a route" : "";
 }
@@ -42,6 +43,8 @@ std::string late_binding_blocker(const VirtualService& service) {
     for (const auto& route : service.routes) {
         if (const auto key = blocker_in(service, route.rules); !key.empty()) return std::string(key);
         if (fixed_status(route.action) >= 400) return "`respond`";
+        if (!route.match.servers_up.empty()) return "`servers_up`";
+        if (route.settings.proxy_protocol.value_or(ProxyProtocol::off) != ProxyProtocol::off) return "`proxy_protocol`";
     }
     for (const auto& pool : service.pools) {
         if (pool.group.persistence) return "`persistence`";

@@ -18,6 +18,7 @@ namespace lvs::model {
 struct HeaderRules {
     std::vector<std::string> set{}, add{};  // "Name: value"; the value is a Template
     std::vector<std::string> remove{};      // "Name"
+    std::vector<std::string> replace{};     // see parse_replacement()
     friend bool operator==(const HeaderRules&, const HeaderRules&) = default;
 };
 
@@ -37,6 +38,15 @@ struct ErrorPage {
     friend bool operator==(const ErrorPage&, const ErrorPage&) = default;
 };
 
+// HTTP basic authentication (RFC 7617).
+struct BasicAuth {
+    FileText file{};                   // of htpasswd(1); without a path: none
+    std::vector<std::string> users{};  // further lines of it
+    std::string realm = "Restricted";
+    [[nodiscard]] bool is_given() const { return !file.path.empty() || !users.empty(); }
+    friend bool operator==(const BasicAuth&, const BasicAuth&) = default;
+};
+
 // A service and a route can both have these, and then both apply.
 struct Rules {
     Networks allow{}, deny{};
@@ -45,13 +55,14 @@ struct Rules {
     HeaderRules request{}, response{};
     std::vector<std::string> error_pages{};  // "503: /etc/lvsd/503.html"
     std::vector<ErrorPage> pages{};          // `error_pages`, read
+    BasicAuth basic_auth{};
 
     [[nodiscard]] bool filters_clients() const { return allow.is_given() || deny.is_given(); }
     [[nodiscard]] bool admits(const IpAddress& client) const {
         return (!allow.is_given() || allow.contains(client)) && !deny.contains(client);
     }
     [[nodiscard]] bool may_refuse() const {
-        return filters_clients() || !rate_limit.rate.empty() || needs_client_certificate;
+        return filters_clients() || !rate_limit.rate.empty() || needs_client_certificate || basic_auth.is_given();
     }
     friend bool operator==(const Rules&, const Rules&) = default;
 };
@@ -65,6 +76,14 @@ struct ServerTls {
     friend bool operator==(const ServerTls&, const ServerTls&) = default;
 };
 
+struct Compression {
+    bool is_on = false;
+    std::vector<std::string> types{};  // beginnings of media types, or "*"; empty: the usual types of text
+    std::uint8_t level = 1;            // of zlib
+    std::uint32_t min_size = 256;      // bytes
+    friend bool operator==(const Compression&, const Compression&) = default;
+};
+
 // A route inherits these from its service.
 struct RouteSettings {
     ServerProtocol server_protocol = ServerProtocol::http1;
@@ -72,6 +91,9 @@ struct RouteSettings {
     std::uint64_t max_body = 0;  // bytes; 0: no limit
     std::string hash_by = "client";
     ServerTls tls{};
+    Compression compression{};
+    std::optional<std::uint32_t> retries{};         // absent: up to three servers, each once
+    std::optional<ProxyProtocol> proxy_protocol{};  // only in a route; absent: that of ProxySettings
     friend bool operator==(const RouteSettings&, const RouteSettings&) = default;
 };
 
@@ -103,6 +125,10 @@ struct ProxySettings {
     Networks trusted_proxies{};
     bool x_forwarded = true;
     bool merges_slashes = true;
+    bool speaks_http2 = true;  // to clients
+    std::uint32_t http2_max_streams = 100;
+    bool separates_limits = false;
+    std::uint32_t max_connections = 0;         // 0: no limit
     std::uint32_t max_client_connections = 0;  // 0: no limit
     Rules rules{};                             // `allow` and `deny` also count for a service in IPVS
     friend bool operator==(const ProxySettings&, const ProxySettings&) = default;

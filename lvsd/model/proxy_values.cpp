@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 #include <strings.h>
 
+#include "lvsd/base/text.hpp"
+
 namespace lvs::model {
 namespace {
 
@@ -25,6 +27,28 @@ bool is_framing_line(std::string_view line) {
                                    return line.size() >= name.size() &&
                                           strncasecmp(line.data(), name.data(), name.size()) == 0;
                                });
+}
+
+// Reads "header:Name" and its relatives.
+void read_header_variable(std::string_view text, Template::Part& part) {
+    constexpr std::array<std::pair<std::string_view, Variable>, 3> kPrefixes{
+        {{"header:", Variable::header},
+         {"header_last:", Variable::header_last},
+         {"response_header:", Variable::response_header}}};
+    for (const auto& [prefix, variable] : kPrefixes) {
+        if (!text.starts_with(prefix)) continue;
+        part.variable = variable;
+        part.name = text.substr(prefix.size());
+    }
+}
+
+// The methods of crypt(5) that read more than 8 characters and have a salt.
+bool is_password_hash(std::string_view hash) {
+    constexpr std::size_t kShortest = 26;
+    constexpr std::array<std::string_view, 9> kMethods{"$2y$", "$2b$", "$2a$", "$y$", "$gy$",
+                                                       "$7$",  "$6$",  "$5$",  "$1$"};
+    const auto is_used = [hash](std::string_view method) { return hash.starts_with(method); };
+    return hash.size() >= kShortest && std::ranges::any_of(kMethods, is_used);
 }
 
 }  // namespace
@@ -64,12 +88,36 @@ Result<Template> parse_template(std::string_view text) {
         const auto name = end == text.npos ? "" : text.substr(2, end - 2);
         part.variable = static_cast<Variable>(std::ranges::find(kVariables, name) - kVariables.begin());
         if (name.size() == 1 && name[0] >= '1' && name[0] <= '9') part.group = static_cast<std::uint8_t>(name[0] - '0');
+        read_header_variable(name, part);
         if (part.variable == Variable::group && part.group == 0)
-            return fail(std::errc::invalid_argument,
-                        fmt::format("expected one of the variables ${{{}}}; write \"$${{\" for \"${{\"",
-                                    fmt::join(kVariables, "}, ${")));
+            return fail(
+                std::errc::invalid_argument,
+                fmt::format("expected one of the variables ${{{}}}, ${{header:NAME}}; write \"$${{\" for \"${{\"",
+                            fmt::join(kVariables, "}, ${")));
         text.remove_prefix(end + 1);
         out.parts.emplace_back();
+    }
+    return out;
+}
+
+std::optional<Replacement> parse_replacement(std::string_view text) {
+    const auto tilde = text.find(" ~ ");
+    const auto arrow = tilde == text.npos ? tilde : text.find(" =>", tilde + 3);
+    if (arrow == text.npos) return std::nullopt;
+    return Replacement{std::string(text.substr(0, tilde)), std::string(text.substr(tilde + 3, arrow - tilde - 3)),
+                       std::string(trimmed(text.substr(arrow + 3)))};
+}
+
+Users parse_users(std::string_view text) {
+    Users out;
+    for (std::size_t number = 1; !text.empty(); ++number) {
+        const auto line = trimmed(take_line(text));
+        if (line.empty() || line.starts_with('#')) continue;
+        const auto parts = split_words(line, ":");
+        if (parts.size() >= 2 && is_password_hash(parts[1]))
+            out.hashes.emplace(parts[0], parts[1]);
+        else
+            out.bad_lines.push_back(number);
     }
     return out;
 }

@@ -4,6 +4,8 @@
 // them.
 #pragma once
 
+#include <map>
+
 #include "lvsd/model/proxy.hpp"
 
 namespace lvs::model {
@@ -35,7 +37,10 @@ enum class Variable : std::uint8_t {
     query,
     request_id,
     server,
-    group,  // a group of `path_regex`
+    group,  // a group of a regular expression
+    header,
+    header_last,
+    response_header,
     none,
 };
 
@@ -45,6 +50,7 @@ struct Template {
         std::string text{};  // it comes before the variable
         Variable variable = Variable::none;
         std::uint8_t group = 0;  // from 1 to 9
+        std::string name{};      // of the header
     };
     std::vector<Part> parts{};  // never empty; only the last one has no variable
 
@@ -52,9 +58,23 @@ struct Template {
     [[nodiscard]] bool has(Variable variable) const {
         return std::ranges::count(parts, variable, &Part::variable) != 0;
     }
+    [[nodiscard]] bool reads_request_headers() const { return has(Variable::header) || has(Variable::header_last); }
 };
 // The context of an error names the unknown variable, and lists the known ones.
 [[nodiscard]] Result<Template> parse_template(std::string_view text);
+
+// An item of `replace_headers`: "Name ~ regular expression => value". The value is a Template.
+struct Replacement {
+    std::string name, regex, value;
+};
+[[nodiscard]] std::optional<Replacement> parse_replacement(std::string_view text);
+
+// The lines "name:hash" of htpasswd(1). The first line of a name counts.
+struct Users {
+    std::map<std::string, std::string, std::less<>> hashes{};  // for crypt(3)
+    std::vector<std::size_t> bad_lines{};                      // from 1; they have no such hash
+};
+[[nodiscard]] Users parse_users(std::string_view text);
 
 // The page for the status `error`. `file` is the path of the text; empty: the text is written in the configuration.
 // A text that begins with "HTTP/1." is a whole response, as in an errorfile of HAProxy.

@@ -14,6 +14,7 @@ struct ToPool {
     static constexpr std::string_view kKey = "servers";
     std::uint32_t pool = 0;       // its position in the pools of the service
     std::string sticky_cookie{};  // its name; empty: none
+    std::uint32_t monitor = 0;    // not 0: the response only says whether so many servers are up
     friend bool operator==(const ToPool&, const ToPool&) = default;
 };
 
@@ -47,6 +48,12 @@ using RouteAction = std::variant<ToPool, Redirect, Respond, Webroot>;
 [[nodiscard]] inline std::uint16_t fixed_status(const RouteAction& action) {
     const auto* respond = std::get_if<Respond>(&action);
     return respond != nullptr ? respond->status : std::uint16_t{0};
+}
+
+// The number of `monitor`; 0: there is none.
+[[nodiscard]] inline std::uint32_t monitored_servers(const RouteAction& action) {
+    const auto* to = std::get_if<ToPool>(&action);
+    return to != nullptr ? to->monitor : 0;
 }
 
 // The name of the cookie; empty: there is none.

@@ -7,6 +7,7 @@
 
 #include "lvsd/base/hash.hpp"
 #include "lvsd/base/host.hpp"
+#include "lvsd/base/text.hpp"
 
 namespace lvs::model {
 namespace {
@@ -78,7 +79,8 @@ std::vector<PathPattern> path_patterns(const RouteMatch& match) {
 std::size_t count_conditions(const RouteMatch& match) {
     const auto given = {!match.suffixes.empty(), !match.regex.empty(), !match.methods.empty(), match.clients.is_given(),
                         match.exact_host};
-    return static_cast<std::size_t>(std::ranges::count(given, true)) + match.headers.size() + match.query.size();
+    return static_cast<std::size_t>(std::ranges::count(given, true)) + match.headers.size() + match.query.size() +
+           match.servers_up.size();
 }
 
 Precedence precedence_of(const RouteMatch& match, std::string_view host, const PathPattern& path) {
@@ -98,6 +100,14 @@ Condition parse_condition(std::string_view text, char equals) {
     out.value = text.substr(end + (text[end] == equals ? 1 : 3));
     if (text[end] == ':') out.value.erase(0, out.value.find_first_not_of(' '));
     return out;
+}
+
+std::optional<HealthCondition> parse_health_condition(std::string_view text) {
+    const auto parts = split_words(text);
+    if (parts.size() != 3 || (parts[1] != "<" && parts[1] != ">=")) return std::nullopt;
+    const auto count = parse_number(parts[2]);
+    if (!count) return std::nullopt;
+    return HealthCondition{std::string(parts[0]), parts[1] == "<", *count};
 }
 
 std::string name_of(const RouteMatch& match) {
@@ -121,6 +131,7 @@ std::string name_of(const RouteMatch& match) {
     if (!match.headers.empty()) add("with ", {"header"});
     if (!match.query.empty()) add("with ", {"query"});
     add("from ", match.clients.written);
+    add("while ", match.servers_up);
     if (is_simple || out.size() <= kLongest) return out;
     return fmt::format("{:.80}...{:08x}", out, hash_of(out) >> 32U);
 }
@@ -132,6 +143,7 @@ bool includes(const RouteMatch& wide, const RouteMatch& narrow) {
            allows_all(wide.methods, narrow.methods, std::equal_to()) &&
            covers_all(narrow.headers, wide.headers, std::equal_to()) &&
            covers_all(narrow.query, wide.query, std::equal_to()) &&
+           covers_all(narrow.servers_up, wide.servers_up, std::equal_to()) &&
            (!wide.clients.is_given() || wide.clients.written == narrow.clients.written ||
             (!narrow.clients.sorted.empty() && wide.clients.contains(narrow.clients)));
 }

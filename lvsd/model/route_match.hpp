@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The requests that a route is for. A request must meet every key, and one item of each list but `headers` and `query`.
+// The requests that a route is for. A request must meet every key, and one item of each list but `headers`, `query`
+// and `servers_up`.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +25,7 @@ struct RouteMatch {
     bool exact_host = false;
     bool ignores_case = false;  // in paths
     std::int32_t priority = 0;
+    std::vector<std::string> servers_up{};  // see parse_health_condition()
 
     [[nodiscard]] bool passes_tls() const { return !snis.empty(); }
     friend bool operator==(const RouteMatch&, const RouteMatch&) = default;
@@ -63,6 +66,15 @@ struct Condition {
     std::string value{};
 };
 [[nodiscard]] Condition parse_condition(std::string_view text, char equals);
+
+// An item of `servers_up`: "ROUTE < 2" or "ROUTE >= 2".
+struct HealthCondition {
+    std::string route;
+    bool is_below = false;
+    std::uint64_t count = 0;
+    [[nodiscard]] bool holds(std::size_t servers_up) const { return (servers_up < count) == is_below; }
+};
+[[nodiscard]] std::optional<HealthCondition> parse_health_condition(std::string_view text);
 
 // "example.org/api/", "*/api* GET". It leaves out the priority, and the secret items of `headers` and `query`.
 [[nodiscard]] std::string name_of(const RouteMatch& match);

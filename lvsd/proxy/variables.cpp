@@ -35,7 +35,7 @@ void expand(std::string& out, const model::Template& text, const Variables& vari
             case request_id: out += proxy::request_id(variables.request); break;
             case server: out += variables.server; break;
             case group: if (variables.groups != nullptr) out += variables.groups->at(part.group); break;
-            case none: break;
+            case header: case header_last: case response_header: case none: break;
         }
         // clang-format on
     }

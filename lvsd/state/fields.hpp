@@ -412,6 +412,7 @@ void fields(V& visit, S& s) {
     visit("deny", s.deny);
     visit("rate_limit", s.rate_limit);
     visit("require_client_certificate", s.needs_client_certificate);
+    visit("basic_auth", s.needs_password);
 }
 
 template <class V, Either<Queue> S>
@@ -448,11 +449,13 @@ void fields(V& visit, S& s) {
     visit("header", s.match.headers);
     visit("query", s.match.query);
     visit("client", s.match.clients.written);
+    visit("servers_up", s.match.servers_up);
     visit("priority", s.match.priority);
     visit("access", s.access);
     visit("scheduler", s.scheduler);
     visit("redirect", s.redirect);
     visit("respond", s.respond);
+    visit("monitor", s.monitor);
     visit("strip_prefix", s.strips_prefix);
     visit("rewrite", s.rewrite);
     visit("responses", s.responses);

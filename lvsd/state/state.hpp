@@ -491,10 +491,12 @@ struct Access {  // the rules of a service or a route that can refuse a client, 
     std::vector<std::string> allow{}, deny{};
     std::string rate_limit{};
     bool needs_client_certificate = false;
+    bool needs_password = false;
     friend bool operator==(const Access&, const Access&) = default;
 };
 [[nodiscard]] inline Access access_of(const model::Rules& rules) {
-    return {rules.allow.written, rules.deny.written, rules.rate_limit.rate, rules.needs_client_certificate};
+    return {rules.allow.written, rules.deny.written, rules.rate_limit.rate, rules.needs_client_certificate,
+            rules.basic_auth.is_given()};
 }
 
 struct RouteSecrets {  // the values for which HttpRoute has kHidden
@@ -521,6 +523,7 @@ struct HttpRoute {
     std::string pool{};          // its name; empty: the route takes no servers
     bool is_persistent = false;  // its service or its group has `persistence`
     RouteSecrets secrets{};      // not in the JSON; see with_secrets()
+    std::uint32_t monitor = 0;   // as in the configuration
     friend bool operator==(const HttpRoute&, const HttpRoute&) = default;
 };
 

@@ -94,6 +94,8 @@ void add_former(model::VirtualService& service, const model::RealServer& entry, 
         if (found == pool.servers.end()) continue;
         model::PoolServer member(server.address, server.host);
         member.checks = found->checks;
+        member.weight = found->weight;
+        member.upper_threshold = found->upper_threshold;
         pool.servers.push_back(std::move(member));
     }
     service.servers.push_back(std::move(server));

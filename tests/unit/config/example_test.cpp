@@ -27,8 +27,8 @@ bool is_switched_off(const std::string& line) {
     return line.size() > 1 && line[0] == '#' && line[1] != ' ';
 }
 
-Result<std::string> any_text(const std::string& /*path*/) {
-    return "text";
+Result<std::string> any_text(const std::string& path) {
+    return path.ends_with("htpasswd") ? "ann:$2y$05$" + std::string(53, 'x') : "text";
 }
 
 Loaded parse_lines(const std::vector<std::string>& lines) {
@@ -165,6 +165,8 @@ TEST(Example, OfEveryItemOfARouter) {
 
 // The keys that a key of a route needs, in a route or in its service.
 std::string_view needed_by(std::string_view key) {
+    if (key == "basic_auth_realm") return "basic_auth = '/htpasswd'\n";
+    if (key == "servers_up") return "name = 'main'\n";
     if (key == "server_client_key") return "server_tls = true\nserver_client_certificate = '/a'\n";
     if (key.starts_with("server_") && key != "server_tls" && key != "server_protocol") return "server_tls = true\n";
     return key.starts_with("rate_limit_") ? "rate_limit = '1/s'\n" : key == "hash_by" ? "scheduler = 'mh'\n" : "";

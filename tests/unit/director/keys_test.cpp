@@ -65,6 +65,7 @@ std::vector<Section> sections() {
     const auto all = router + service + servers + check, route = service + "[[virtual_service.s.routes]]\n";
     const std::string clients = "certificates = ['/a.pem']\nclient_ca = '/ca.pem'\n";
     const std::string rules =
+        "basic_auth = '/users'\n"
         "scheduler = 'mh'\nrate_limit = '1/s'\nserver_tls = true\nserver_client_certificate = '/a.pem'\n";
     const auto with = [&](const std::string& keys) {
         return router + second + "[announce]\ntable = 9\n" + keys + "\n@";
@@ -107,7 +108,7 @@ std::vector<Section> sections() {
          model::http_route_members(),
          {route + "servers = ['10.0.0.1:80']\n@", route + "path = '/a/'\nredirect = 'https'\n@",
           route + "path = '/a/'\nwebroot = '/www'\n@", route + "respond = 200\n@",
-          route + "host = 'a'\npath = '/a/'\nservers = ['10.0.0.1:80']\n" + rules + "@",
+          route + "name = 'main'\nhost = 'a'\npath = '/a/'\nservers = ['10.0.0.1:80']\n" + rules + "@",
           service + clients + "[[virtual_service.s.routes]]\nrespond = 200\n@",
           service + check + "[[virtual_service.s.routes]]\nservers = ['10.0.0.1:80']\n@"}}};
 }
@@ -353,7 +354,8 @@ TEST_P(KeysOnPlane, OnlyPublicTextsReachThePlanOrTheStatus) {
                 text = without_key(text) + "[[virtual_service.s.routes]]\n" +
                        (key.key == "body" ? "respond = 200\n@" : "@");
             std::string marked;
-            for (const auto* value : {"'zqxj'", "'/zqxj/'", "['zqxj']", "['/zqxj']", "['503: zqxj']"})
+            for (const auto* value : {"'zqxj'", "'/zqxj/'", "['zqxj']", "['/zqxj']", "['503: zqxj']",
+                                      "['A ~ b => zqxj']", "['zqxj:$6$a$bbbbbbbbbbbbbbbbbbbbbb']"})
                 if (marked.empty() && parsed(with_key(text, key.key, value)).config)
                     marked = with_key(text, key.key, value);
             if (marked.empty()) {
