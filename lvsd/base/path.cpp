@@ -41,6 +41,40 @@ std::string without_dots(std::string_view path, bool merges_slashes) {
     return out;
 }
 
+// %00 ends the path for some servers, and IIS decodes %uXXXX.
+bool has_forbidden_escape(std::string_view path) {
+    for (auto at = path.find('%'); at != path.npos; at = path.find('%', at + 1)) {
+        const auto rest = path.substr(at + 1, 5);
+        const bool is_wide = rest.size() == 5 && (rest[0] == 'u' || rest[0] == 'U') &&
+                             rest.find_first_not_of("0123456789abcdefABCDEF", 1) == rest.npos;
+        if (is_wide || rest.starts_with("00")) return true;
+    }
+    return false;
+}
+
+bool may_be_written(char c) {
+    return c > ' ' && c <= '~' && c != '%' && c != '?' && c != '#';
+}
+
+std::string decoded_if(std::string_view path, bool (*decodes)(char)) {
+    std::string out;
+    for (std::size_t i = 0; i < path.size(); ++i) {
+        const auto byte = escaped_byte(path.substr(i));
+        const bool is_decoded = byte && decodes(*byte);
+        out += is_decoded ? *byte : path[i];
+        if (is_decoded) i += 2;
+    }
+    return out;
+}
+
+// Percent signs that begin no escape, as in "/sale-100%".
+std::size_t count_bare_percents(std::string_view path) {
+    std::size_t out = 0;
+    for (auto at = path.find('%'); at != path.npos; at = path.find('%', at + 1))
+        if (!escaped_byte(path.substr(at))) ++out;
+    return out;
+}
+
 // Decodes every character that a client could have written as it is. Other escapes get capital letters.
 std::string fully_decoded(std::string_view path) {
     const auto upper = [](char c) { return c >= 'a' ? static_cast<char>(c - 'a' + 'A') : c; };
@@ -48,7 +82,7 @@ std::string fully_decoded(std::string_view path) {
     for (std::size_t i = 0; i < path.size(); ++i) {
         const auto byte = escaped_byte(path.substr(i));
         const char c = byte.value_or(path[i]);
-        if (byte && (c <= ' ' || c > '~' || c == '%' || c == '?' || c == '#'))
+        if (byte && !may_be_written(c))
             out.append({'%', upper(path[i + 1]), upper(path[i + 2])});
         else if (c != '/' && c != '\\')
             out += c;
@@ -65,6 +99,34 @@ std::string without_parameters(std::string_view path) {
         const auto segment = take_segment(path);
         out.append(out.ends_with('/') ? "" : "/").append(segment.substr(0, segment.find(';')));
     }
+    return out;
+}
+
+// The results of each single step that some server takes.
+std::vector<std::string> next_readings(const std::string& path) {
+    auto merged = path, with_slashes = path;
+    merged.erase(std::unique(merged.begin(), merged.end(), [](char a, char b) { return a == '/' && b == '/'; }),
+                 merged.end());
+    std::ranges::replace(with_slashes, '\\', '/');
+    std::vector out{merged, with_slashes, without_dots(path, false)};
+    if (path.starts_with("//")) {  // a parser of URLs takes the first segment for a host
+        const auto end = path.find('/', path.find_first_not_of('/'));
+        out.push_back(end == path.npos ? "/" : path.substr(end));
+    }
+    if (path.contains(';')) {
+        auto& bare = out.emplace_back();
+        for (std::string_view rest = path; !rest.empty();) {
+            const auto segment = take_segment(rest);
+            bare.append(1, '/').append(segment.substr(0, segment.find(';')));
+        }
+        out.push_back(path.substr(0, path.find(';')));
+    }
+    if (!path.contains('%')) return out;
+    out.push_back(decoded_if(path, [](char c) { return c == '.'; }));
+    out.push_back(decoded_if(path, is_unreserved));
+    out.push_back(decoded_if(path, [](char c) { return may_be_written(c) && c != '/'; }));
+    out.push_back(decoded_if(path, may_be_written));
+    out.push_back(fully_decoded(path));
     return out;
 }
 
@@ -89,14 +151,8 @@ bool is_plain_path(std::string_view path) {
 }
 
 std::optional<std::string> normalise_path(std::string_view path, bool merges_slashes) {
-    std::string decoded;
-    for (std::size_t i = 0; i < path.size(); ++i) {
-        const auto byte = escaped_byte(path.substr(i));
-        if (path[i] == '%' && byte.value_or('\0') == '\0') return std::nullopt;
-        const bool decodes = byte && is_unreserved(*byte);
-        decoded += decodes ? *byte : path[i];
-        if (decodes) i += 2;
-    }
+    const auto decoded = decoded_if(path, is_unreserved);
+    if (has_forbidden_escape(decoded) || count_bare_percents(decoded) != count_bare_percents(path)) return std::nullopt;
     auto out = without_dots(decoded, merges_slashes);
     if (out.starts_with("/\\") || std::ranges::any_of(other_readings(out), has_dot_segment)) return std::nullopt;
     return out;
@@ -107,6 +163,18 @@ std::vector<std::string> other_readings(std::string_view path) {
     const auto decoded = fully_decoded(path);
     for (const auto& each : {decoded, without_parameters(decoded), fully_decoded(without_parameters(path))})
         if (each != path && std::ranges::count(out, each) == 0) out.push_back(each);
+    return out;
+}
+
+std::vector<std::string> all_readings(std::string_view path) {
+    constexpr std::size_t kMaxReadings = 64, kMaxBytes = 32 * 1024;
+    std::vector out{std::string(path)};
+    for (std::size_t i = 0; i < out.size(); ++i) {
+        if (out.size() > kMaxReadings || out.size() * path.size() > kMaxBytes || has_forbidden_escape(out[i]))
+            return {};
+        for (auto& next : next_readings(out[i]))
+            if (std::ranges::count(out, next) == 0) out.push_back(std::move(next));
+    }
     return out;
 }
 

@@ -12,7 +12,7 @@ namespace lvs::config {
 namespace {
 
 constexpr std::size_t kMaxPemFile = 1U << 20U;  // bytes
-constexpr std::array kOwnErrors{400, 403, 404, 408, 413, 414, 429, 431, 501, 502, 503, 504, 505};
+constexpr std::array kOwnErrors{400, 401, 403, 404, 408, 413, 414, 429, 431, 501, 502, 503, 504, 505};
 
 // With `exact_host`, a port stays.
 std::optional<std::string> host_pattern(std::string_view text, bool may_have_port) {

@@ -478,4 +478,9 @@ private:
     std::unique_ptr<Impl> impl_;
 };
 
+// Scales a weight of the server, such as its effective one, to a pool that gives it a `weight` of its own. The
+// operator's weight is not scaled, but 0 in a pool stays 0.
+[[nodiscard]] std::int32_t weight_in_pool(const model::PoolServer& use, const ServerStatus& server,
+                                          std::int32_t weight);
+
 }  // namespace lvs::engine

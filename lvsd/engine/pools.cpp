@@ -15,11 +15,13 @@ PoolStatus next_status(const Service& service, std::size_t pool) {
     const auto& config = *service.status.config;
     std::array<std::int64_t, kTiers> ready{};
     std::int64_t all = 0;
-    for (const auto index : service.status.pool_servers[pool]) {
+    for (std::size_t i = 0; i < service.status.pool_servers[pool].size(); ++i) {
+        const auto index = service.status.pool_servers[pool][i];
         const auto& status = service.status.servers[index];
-        all += wanted_weight(status);
+        const auto weight = weight_in_pool(config.pools[pool].servers[i], status, wanted_weight(status));
+        all += weight;
         if (service.servers[index].eligibility == Eligibility::ready && !status.failed_pools.contains(pool))
-            ready.at(status.tier) += wanted_weight(status);
+            ready.at(status.tier) += weight;
     }
     const auto needed = std::min(weight_for_quorum(config, service.status.pools[pool].has_quorum), all);
     const auto weight = std::accumulate(ready.begin(), ready.end(), std::int64_t{0});
@@ -39,6 +41,14 @@ std::map<std::string, Health> health_in_pools(const Service* service, const Endp
 }
 
 }  // namespace
+
+std::int32_t weight_in_pool(const model::PoolServer& use, const ServerStatus& server, std::int32_t weight) {
+    if (!use.weight) return weight;
+    const std::int64_t own = use.weight->value();
+    if (own == 0 || weight == 0) return 0;
+    if (server.overrides.weight || server.weight == 0) return weight;
+    return static_cast<std::int32_t>(std::clamp<std::int64_t>(weight * own / server.weight, 1, Weight::kMax));
+}
 
 // A pool keeps its quorum across a reload, because of the hysteresis.
 void index_pools(Service& service, const Service* before) {

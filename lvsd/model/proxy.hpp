@@ -40,7 +40,7 @@ struct ErrorPage {
 
 // HTTP basic authentication (RFC 7617).
 struct BasicAuth {
-    FileText file{};                   // of htpasswd(1); without a path: none
+    FileText file{};                   // as htpasswd(1) writes it; without a path: none
     std::vector<std::string> users{};  // further lines of it
     std::string realm = "Restricted";
     [[nodiscard]] bool is_given() const { return !file.path.empty() || !users.empty(); }
@@ -79,7 +79,7 @@ struct ServerTls {
 struct Compression {
     bool is_on = false;
     std::vector<std::string> types{};  // beginnings of media types, or "*"; empty: the usual types of text
-    std::uint8_t level = 1;            // of zlib
+    std::uint8_t level = 1;            // as in zlib
     std::uint32_t min_size = 256;      // bytes
     friend bool operator==(const Compression&, const Compression&) = default;
 };

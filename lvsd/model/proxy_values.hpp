@@ -50,7 +50,7 @@ struct Template {
         std::string text{};  // it comes before the variable
         Variable variable = Variable::none;
         std::uint8_t group = 0;  // from 1 to 9
-        std::string name{};      // of the header
+        std::string name{};      // the header's
     };
     std::vector<Part> parts{};  // never empty; only the last one has no variable
 

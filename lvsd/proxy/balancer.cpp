@@ -17,6 +17,9 @@ using State = http::Codec::State;
 constexpr std::size_t kMaxStreamsOfAll = 10000;
 constexpr Duration kMinLinger = seconds(30);  // a client may send all of a refused upload before it reads
 constexpr Duration kCloseRace = std::chrono::milliseconds(250);  // from a request to the reset that refuses it unread
+// A client that gives up a stream after this time has had a deadline. A flood of resets does not wait.
+constexpr Duration kShortestDeadline = std::chrono::milliseconds(20);
+constexpr std::uint32_t kEarlyResetsPerSecond = 200;
 constexpr Duration kIdleAfterRemoval = seconds(1);
 constexpr Duration kNoSuccessor = std::chrono::hours(1);  // no lvsd has renewed the SharedMemory for so long
 
@@ -125,8 +128,8 @@ void Balancer::on_open(ClientConnection& client, bool speaks_http2, std::optiona
     client.is_open = true;
     if (subject) client.origin.client_subject = std::move(subject);
     if (speaks_http2) {
-        client.codec =
-            std::make_unique<http::Http2Codec>(http::Http2Codec::Role::server, client.config->request_limits());
+        client.codec = std::make_unique<http::Http2Codec>(
+            http::Http2Codec::Role::server, client.config->request_limits(), client.config->settings.http2_max_streams);
         wake(client);
     }
     if (client.is_tcp()) decode_unread(client);  // its stream begins without a byte
@@ -137,7 +140,7 @@ void Balancer::on_received(Connection& connection, std::string_view bytes) {
         auto& client = static_cast<ClientConnection&>(connection);
         client.flow.in_bytes += bytes.size();
         if (!std::exchange(client.has_spoken, true) && client.config->mode == Mode::http &&
-            !client.origin.is_encrypted && bytes.starts_with("PRI * HTTP/2.0"))
+            !client.origin.is_encrypted && bytes.starts_with("PRI * HTTP/2.0") && client.config->settings.speaks_http2)
             on_open(client, true);
         renew_config(client);
     } else {
@@ -220,6 +223,7 @@ void Balancer::remove(Connection& connection) {
         client.service->counts[kWholeService].flow.add(client.flow);
         --clients_;
         --client.service->clients;
+        publish_clients(*client.service);
         if (client.is_tcp()) --tcp_clients_;
     } else {
         --static_cast<ServerConnection&>(connection).opener->servers;
@@ -282,7 +286,7 @@ Connection* Balancer::splice_target(const Connection& from, std::uint64_t& size)
     auto* exchange = only_stream(from);
     size = from.codec->raw_bytes();
     if (exchange == nullptr || exchange->server == nullptr || size == 0 || exchange->client.origin.is_encrypted ||
-        exchange->server->tls)
+        exchange->server->tls || (!from.is_client && exchange->stream.may_compress()))
         return nullptr;
     auto* to = other_side(*exchange, from);
     return to->codec->sends_raw() ? to : nullptr;
@@ -313,10 +317,14 @@ void Balancer::decode(Connection& connection, std::string_view& bytes) {
         if (const auto* only = only_stream(connection); connection.is_client && only && only->stream.is_flushing())
             return;
         auto event = connection.codec->decode(bytes, connection.has_input_ended);
-        if (!event) return;
+        if (!event) break;
         connection.is_client ? on_event(static_cast<ClientConnection&>(connection), *std::move(event))
                              : on_event(static_cast<ServerConnection&>(connection), *std::move(event));
     }
+    if (!connection.feeds_compressor) return;
+    connection.feeds_compressor = false;
+    for (auto* exchange : streams_of(connection))
+        exchange->stream.flush_compressor();
 }
 
 void Balancer::decode_unread(Connection& connection) {
@@ -369,6 +377,7 @@ void Balancer::on_event(ServerConnection& server, http::Event&& event) {
         head != nullptr && (head->status >= 200 || head->status == 101))
         count_response(exchange, head->status);
     exchange.stream.on_response(now_, std::move(event.message));
+    if (exchange.stream.may_compress()) server.feeds_compressor = true;
     // A large body is framed at once, so that has_room() sees it. A small one may share its frame with the End.
     if (is_data && !has_room(exchange, &exchange.client)) exchange.client.codec->flush();
     if (is_data && server.codec->is_multiplexed())
@@ -416,9 +425,14 @@ void Balancer::finish(Exchange& exchange) {
         ++queue_counts(exchange).responses[exchange.stream.access().status == 0 ? kAbandoned : kRejected];
         dequeue(exchange);
     }
+    if (exchange.hold != Exchange::Hold::none) release(exchange);
     if (exchange.awaits_client) std::erase(client.blocked, &exchange);
     record(exchange);
-    if (client.codec->is_multiplexed()) --streams_;
+    if (client.codec->is_multiplexed()) {
+        --streams_;
+        const auto& access = exchange.stream.access();
+        if (access.status == 0 && now_ - access.since >= kShortestDeadline) client.codec->allow_resets(1);
+    }
     client.since = now_;
     client.streams.erase(exchange.stream.client().id);
 }
@@ -507,6 +521,7 @@ void Balancer::on_second(ClientConnection& client) {
     if (end_ && now_ >= *end_ && (!client.is_tcp() || now_ - kNoSuccessor >= memory_->renewed.load()))
         return lose(client, {});
     renew_config(client);
+    client.codec->allow_resets(kEarlyResetsPerSecond);
     auto& service = *client.service;
     if (client.flow != Flow{}) service.counts[kWholeService].flow.add(std::exchange(client.flow, {}));
     for (auto* exchange : streams_of(client)) {

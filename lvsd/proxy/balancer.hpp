@@ -50,6 +50,10 @@ public:
 
     // ---- connections; each one exists until remove()
     [[nodiscard]] bool has_room_for_client(const ServiceState& service) const;
+    // For `max_connections`. reserve_client() counts one more client in the SharedMemory; false: it must wait. Call
+    // publish_clients() if it does not come, and after a new configuration.
+    [[nodiscard]] bool reserve_client(ServiceState& service);
+    void publish_clients(ServiceState& service);
     // The service lacks descriptors. Closes idle servers and its oldest idle clients, at most once a second.
     void make_room(ServiceState& service);
     ClientConnection& accept(std::shared_ptr<ServiceState> service, const Endpoint& from, const Endpoint& local,
@@ -91,7 +95,7 @@ public:
     void apply_deadlines();  // call it before the events of each turn, so no byte reaches a server after its deadline
     // Call it every millisecond while requests wait, because other workers do not signal that a server has room again.
     void serve_queue();
-    [[nodiscard]] bool has_queue() const { return !waiting_.empty(); }
+    [[nodiscard]] bool has_queue() const { return !waiting_.empty() || !retries_.empty() || has_logins(); }
     // Each connection closes after its next response. At `end`, the rest is cut; Mode::tcp only if no lvsd follows.
     void drain(Time end) { end_ = end; }
     void close_idle_servers();
@@ -103,6 +107,11 @@ public:
     void apply_moves();
     [[nodiscard]] bool has_moves() const { return !moves_.empty(); }
     void on_address_lost(const IpAddress& address);  // resets both sides of its connections
+
+    // ---- `basic_auth`: the driver computes one hash at a time
+    [[nodiscard]] bool has_logins() const { return !logins_.empty(); }
+    [[nodiscard]] const PasswordCheck* next_password();  // null: none waits, or the previous one has no result
+    void on_password(bool has_hash);
 
     // ---- the files of routes with `webroot`
     [[nodiscard]] bool wants_files() const;
@@ -131,6 +140,12 @@ private:
     static void renew_config(ClientConnection& client);
     void on_second(ClientConnection& client);
     void on_progress(Connection& connection);
+
+    // balancer_holds.cpp
+    void release(Exchange& exchange);
+    void hold_for_retry(Exchange& exchange);
+    void resume_retries();
+    [[nodiscard]] bool log_in(Exchange& exchange);
 
     // balancer_moves.cpp
     void drain_for_move(ClientConnection& client);
@@ -179,6 +194,11 @@ private:
     std::unordered_map<std::uint64_t, ServerList> shared_;  // by stats_key() of the server, its protocol and its TLS
     std::map<Endpoint, std::uint32_t> stream_limits_;       // the latest one of each HTTP/2 server
     std::vector<std::shared_ptr<Pool>> waiting_;            // the pools that may have a queue
+    std::deque<std::pair<Time, Exchange*>> retries_;        // by the time of their next attempt
+    std::multimap<std::uint64_t, Exchange*> logins_;        // by client
+    std::uint64_t last_login_ = 0;                          // the client of the latest check
+    std::optional<PasswordCheck> running_check_;
+    KnownPasswords known_passwords_;
     std::vector<Record> records_;
     MoveReader moves_;
     Time next_move_check_{};

@@ -143,6 +143,7 @@ void Balancer::on_abandoned(Exchange& exchange) {
 
 // A full pool costs only one attempt, unless its requests need certain servers.
 void Balancer::serve_queue() {
+    if (!retries_.empty()) resume_retries();
     if (waiting_.empty()) return;
     for (std::size_t i = 0; i < waiting_.size(); ++i)  // the list can grow
         if (waiting_[i]->state() == Pool::State::removed) requeue(*waiting_[i]);
@@ -195,6 +196,19 @@ bool Balancer::has_room_for_client(const ServiceState& service) const {
     const auto used = clients_ + tcp_clients_ / 3 + reserved_;
     return used < max_clients_ && service.clients < kShareToAccept * (max_clients_ - used) &&
            has_descriptor(service, kShareToAccept);
+}
+
+bool Balancer::reserve_client(ServiceState& service) {
+    const auto& config = *service.config;
+    const auto limit = config.settings.max_connections;
+    if (limit == 0 || service.counted.set(*memory_, row_, config.key, service.clients + 1) <= limit) return true;
+    publish_clients(service);
+    return false;
+}
+
+void Balancer::publish_clients(ServiceState& service) {
+    const auto count = service.config->settings.max_connections == 0 ? 0 : service.clients;
+    if (count != 0 || service.counted.count() != 0) service.counted.set(*memory_, row_, service.config->key, count);
 }
 
 bool Balancer::may_connect(Exchange& exchange) {

@@ -18,7 +18,7 @@ using Capacity = http::Codec::Capacity;
 constexpr Duration kIdleServer = std::chrono::seconds(4);
 constexpr Duration kSilentServer = std::chrono::seconds(3);  // then a shared connection gets no more streams
 constexpr std::ptrdiff_t kLoginsPerClient = 4;  // idle connections with a login have no timeout of their own
-constexpr std::size_t kMaxTries = 3;            // servers for one request
+constexpr std::uint32_t kMaxTries = 3;          // servers for one request
 constexpr Duration kFilesPause = std::chrono::milliseconds(100);  // rate limit for asking lvsd to read files
 
 bool speaks_http2(const Stream& stream) {
@@ -36,7 +36,25 @@ bool is_large(const http::Head& head) {
 std::unique_ptr<http::Codec> server_codec(const Stream& stream, std::uint32_t stream_limit) {
     if (stream.is_tunnel()) return std::make_unique<http::TunnelCodec>(http::TunnelCodec::Peer::server);
     if (!speaks_http2(stream)) return std::make_unique<http::Http1ClientCodec>();
-    return std::make_unique<http::Http2Codec>(http::Http2Codec::Role::client, http::kResponseLimits, stream_limit);
+    return std::make_unique<http::Http2Codec>(http::Http2Codec::Role::client, http::kResponseLimits, stream_limit,
+                                              stream.route().tls_key != 0);
+}
+
+ProxyProtocol header_version(const Stream& stream) {
+    return stream.route().settings.proxy_protocol.value_or(stream.config().settings.proxy_protocol);
+}
+
+// Whether a request whose server has failed may try one now. With `retry = false` it must wait for the same one.
+bool may_try_again(const Stream& stream) {
+    const auto& attempts = stream.attempts();
+    return attempts.failures() <= stream.route().settings.retries.value_or(kMaxTries - 1) &&
+           stream.pool().config().scheduling.retries;
+}
+
+bool may_try_later(const Stream& stream) {
+    const auto& attempts = stream.attempts();
+    return !attempts.failed().empty() && attempts.was_unread() &&
+           attempts.failures() <= stream.route().settings.retries.value_or(0);
 }
 
 // The name that the server's certificate must have.
@@ -73,6 +91,8 @@ const Member* Balancer::pinned_server(const Exchange& exchange, Scheduler::Avoid
     auto& pool = stream.pool();
     const auto* persistent = pool.scheduler().pinned(*memory_, now_, stream.request().sender().address(), avoided);
     if (!avoided.empty()) return persistent;
+    if (!pool.config().scheduling.retries && stream.attempts().failures() != 0)
+        return pool.find_in_use(stats_key(stream.attempts().server()));
     const auto* sticky = stream.destination().sticky != 0 ? pool.find_in_use(stream.destination().sticky) : nullptr;
     if (sticky != nullptr && !stream.destination().logs_in) return sticky;
     for (const auto* each : exchange.client.servers | std::views::reverse)
@@ -90,9 +110,10 @@ bool Balancer::take_place(const Exchange& exchange, const Member& server, Time r
     return limits_.take(server, rank);
 }
 
-// Gives the request a server or a response. False: it must wait.
+// Gives the request a server, a response or a Hold. False: it must wait in the queue.
 bool Balancer::serve(Exchange& exchange, Time rank) {
     auto& stream = exchange.stream;
+    if (exchange.hold != Exchange::Hold::none || (stream.awaits_login() && !log_in(exchange))) return true;
     if (const auto* webroot = std::get_if<model::Webroot>(&stream.route().action)) {
         if (files_time_ < stream.access().since) return false;  // the file may be newer than the list
         const auto found = files_.find(webroot->directory + std::string(stream.request().head().path()));
@@ -114,7 +135,7 @@ bool Balancer::serve(Exchange& exchange, Time rank) {
     const Endpoint from{stream.request().sender().address(), client.origin.source.port};
     auto avoided = stream.attempts().failed();
     std::vector<const Member*> full;
-    while (stream.attempts().failed().size() < (pool.config().scheduling.retries ? kMaxTries : 1)) {
+    while (stream.attempts().failed().empty() || may_try_again(stream)) {
         const auto* pinned = pinned_server(exchange, avoided);
         const auto* chosen = pinned;
         if (chosen == nullptr) chosen = scheduler.choose(*memory_, from, avoided, stream.destination().hash);
@@ -138,8 +159,12 @@ bool Balancer::serve(Exchange& exchange, Time rank) {
     }
     for (const auto* member : full)
         limits_.wait(*member, rank);
-    if (!full.empty()) exchange.delay = std::max(exchange.delay, Exchange::Delay::limited);
-    if (full.empty()) stream.on_no_server("no server is up");
+    if (!full.empty())
+        exchange.delay = std::max(exchange.delay, Exchange::Delay::limited);
+    else if (may_try_later(stream))
+        hold_for_retry(exchange);
+    else
+        stream.on_no_server("no server is up");
     return full.empty();
 }
 
@@ -152,9 +177,10 @@ ServerConnection* Balancer::connection_for(Exchange& exchange, const Member& mem
     const bool is_http2 = speaks_http2(stream);
     const auto tls_key = stream.route().tls_key;
     const auto name = tls_key != 0 ? tls_name(stream, member) : std::string();
+    const auto header = header_version(stream);
     const auto latest_of = [&](const ServerList& list, bool needs_login) {
         const auto found = std::find_if(list.rbegin(), list.rend(), [&](const ServerConnection* each) {
-            return (each->has_login || !needs_login) && each->address == member.address &&
+            return (each->has_login || !needs_login) && each->address == member.address && each->header == header &&
                    each->codec->is_multiplexed() == is_http2 &&
                    (each->tls ? each->tls->key == tls_key && each->tls->name == name : tls_key == 0);
         });
@@ -162,7 +188,7 @@ ServerConnection* Balancer::connection_for(Exchange& exchange, const Member& mem
     };
     const auto& settings = stream.config().settings;
     const bool is_private = stream.destination().logs_in || (is_http2 && is_large(stream.request().head())) ||
-                            settings.transparent || settings.proxy_protocol != ProxyProtocol::off;
+                            settings.transparent || header != ProxyProtocol::off;
     auto& own = exchange.client.servers;
     auto& home = is_private ? own : shared_[stats_key(member.address) + (is_http2 ? 1 : 0) + 2 * tls_key];
     auto* found = latest_of(own, true);
@@ -195,7 +221,8 @@ ServerConnection* Balancer::connect(Exchange& exchange, const Member& member, Se
         server.from = client.origin.source.address;
     server.home = home;
     server.is_private = home == &client.servers;
-    auto header = proxy_header(config.settings.proxy_protocol, client.origin.source, client.origin.destination);
+    server.header = header_version(exchange.stream);
+    auto header = proxy_header(server.header, client.origin.source, client.origin.destination);
     if (const auto& route = exchange.stream.route(); route.tls_key != 0)
         server.tls = std::make_unique<const TlsToServer>(
             TlsToServer{route.settings.tls, route.tls_key, tls_name(exchange.stream, member), std::move(header)});
@@ -306,6 +333,7 @@ void Balancer::on_unacknowledged(ServerConnection& server, Duration silence) {
     const auto may_leave = [&](const Exchange* exchange) {
         const auto& stream = exchange->stream;
         return stream.request().replay() == Request::Replay::always && stream.pool().config().scheduling.retries &&
+               stream.route().settings.retries != 0U &&
                std::min(silence, now_ - *server.silent_since) >= stream.config().settings.connect_timeout;
     };
     if (!std::ranges::all_of(server.streams | std::views::values, may_leave)) return;

@@ -75,6 +75,33 @@ SharedMemory::RateEntry& entry_of(SharedMemory& memory, Time now, std::uint64_t 
     }
 }
 
+bool has_hash(std::uint64_t entry, std::uint64_t hash) {
+    return (entry ^ hash) >> kConnectionBits == 0;
+}
+
+// Returns the entry that has them; null: the bucket is full.
+std::atomic<std::uint64_t>* add_connections(SharedMemory& memory, std::size_t row, std::uint64_t hash,
+                                            std::uint64_t count) {
+    const auto is_own = [hash](std::uint64_t word) { return has_hash(word, hash); };
+    const auto is_free = [](std::uint64_t word) { return low_bits(word, kConnectionBits) == 0; };
+    memory.connections[row].is_used = 1;
+    auto& bucket = memory.connections[row].buckets[hash % SharedMemory::kClientBuckets];
+    auto found = std::ranges::find_if(bucket, is_own);
+    if (found == bucket.end()) found = std::ranges::find_if(bucket, is_free);
+    if (found == bucket.end()) return nullptr;
+    *found = (is_own(*found) ? found->load() : hash >> kConnectionBits << kConnectionBits) + count;
+    return &*found;
+}
+
+std::uint64_t sum_connections(const SharedMemory& memory, std::size_t row, std::uint64_t hash) {
+    std::uint64_t count = 0;
+    for (std::size_t other = 0, end = std::max(memory.row_count(), row + 1); other < end; ++other)
+        if (memory.connections[other].is_used != 0)
+            for (const std::uint64_t word : memory.connections[other].buckets[hash % SharedMemory::kClientBuckets])
+                if (has_hash(word, hash)) count += low_bits(word, kConnectionBits);
+    return count;
+}
+
 }  // namespace
 
 std::uint64_t client_key(const IpAddress& client, std::uint64_t salt) {
@@ -103,23 +130,18 @@ CountedConnection::~CountedConnection() {
 
 bool CountedConnection::take(SharedMemory& memory, std::size_t row, std::uint64_t key, std::uint32_t limit) {
     const auto hash = mixed(key ^ memory.seed);
-    const auto tag = hash >> kConnectionBits << kConnectionBits;
-    const auto is_own = [tag](std::uint64_t word) { return (word ^ tag) >> kConnectionBits == 0; };
-    const auto is_free = [](std::uint64_t word) { return low_bits(word, kConnectionBits) == 0; };
-    const auto index = hash % SharedMemory::kClientBuckets;
-    memory.connections[row].is_used = 1;
-    auto& bucket = memory.connections[row].buckets[index];
-    auto found = std::ranges::find_if(bucket, is_own);
-    if (found == bucket.end()) found = std::ranges::find_if(bucket, is_free);
-    if (found == bucket.end()) return true;
-    *found = (is_own(*found) ? found->load() : tag) + 1;
-    entry_ = &*found;
-    std::uint64_t count = 0;
-    for (std::size_t other = 0, end = std::max(memory.row_count(), row + 1); other < end; ++other)
-        if (memory.connections[other].is_used != 0)
-            for (const std::uint64_t word : memory.connections[other].buckets[index])
-                if (is_own(word)) count += low_bits(word, kConnectionBits);
-    return count <= limit;
+    entry_ = add_connections(memory, row, hash, 1);
+    return entry_ == nullptr || sum_connections(memory, row, hash) <= limit;
+}
+
+// The new number comes before the former one goes, so another worker never sees too few.
+std::uint64_t CountedClients::set(SharedMemory& memory, std::size_t row, std::uint64_t key, std::size_t count) {
+    const auto hash = mixed(key ^ memory.seed);
+    auto* entry = add_connections(memory, row, hash, count);
+    if (entry_ != nullptr && low_bits(*entry_, kConnectionBits) >= count_) *entry_ -= count_;
+    entry_ = entry;
+    count_ = count;
+    return sum_connections(memory, row, hash) + (entry == nullptr ? count : 0);
 }
 
 }  // namespace lvs::proxy

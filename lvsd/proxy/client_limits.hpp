@@ -40,4 +40,20 @@ private:
     std::atomic<std::uint64_t>* entry_ = nullptr;
 };
 
+// One worker's clients of a service with `max_connections`. They have one entry in the table of connections.
+class CountedClients {
+public:
+    CountedClients() = default;
+    CountedClients(const CountedClients&) = delete;
+    CountedClients& operator=(const CountedClients&) = delete;
+    ~CountedClients() = default;
+    // Sets this worker's number, and returns the sum of all workers. Set it to 0 before the end.
+    std::uint64_t set(SharedMemory& memory, std::size_t row, std::uint64_t key, std::size_t count);
+    [[nodiscard]] std::size_t count() const { return count_; }
+
+private:
+    std::atomic<std::uint64_t>* entry_ = nullptr;
+    std::size_t count_ = 0;
+};
+
 }  // namespace lvs::proxy

@@ -10,6 +10,7 @@
 
 #include "lvsd/proxy/client_limits.hpp"
 #include "lvsd/proxy/http/stream.hpp"
+#include "lvsd/proxy/proxy_protocol.hpp"
 #include "lvsd/proxy/shared_memory.hpp"
 #include "lvsd/proxy/stats.hpp"
 
@@ -25,6 +26,7 @@ struct ServiceState {
     std::size_t clients = 0, servers = 0;  // its connections; one to a server counts for the service that opened it
     std::optional<Time> full;              // when it last lacked descriptors
     std::optional<Time> overloaded;        // when a queue last rejected a request, or lost one in an Overload
+    CountedClients counted;                // only with `max_connections`
 };
 
 struct ClientConnection;
@@ -45,6 +47,7 @@ struct Exchange {
         limited,  // it has met the limit of a server or of the descriptors
         counted,  // and the Overload of its pool knows the outcome
     };
+    enum class Hold : std::uint8_t { none, login, retry };  // why it waits outside a queue
     template <class... Arguments>
     explicit Exchange(ClientConnection& of, Arguments&&... arguments)
         : stream(std::forward<Arguments>(arguments)...), client(of) {}
@@ -57,6 +60,7 @@ struct Exchange {
     std::optional<Time> asked;                          // since then its server owes the head of a response
     bool awaits_client = false, awaits_server = false;  // it is in `blocked` of that connection
     Delay delay = Delay::none;
+    Hold hold = Hold::none;
     Flow flow;  // not yet in the counts of the server
 };
 
@@ -78,8 +82,9 @@ struct Connection {
     std::size_t index = 0;  // in the list of all
     int socket = -1;        // for the driver
     bool is_client;
-    bool is_ready = false;  // it is in the list for next_ready()
-    bool is_open = false;   // a client's handshakes are done, or a server has accepted the connection
+    bool is_ready = false;          // it is in the list for next_ready()
+    bool is_open = false;           // a client's handshakes are done, or a server has accepted the connection
+    bool feeds_compressor = false;  // in this read
     bool has_input_ended = false;
     bool has_hung_up = false;      // a client has closed its side, but bytes before that may be unread
     Ending forced = Ending::none;  // close or reset at once, whatever the output holds
@@ -121,9 +126,10 @@ struct ServerConnection : Connection {
     std::optional<IpAddress> from;           // with `transparent`: the driver binds to it
     std::unique_ptr<const TlsToServer> tls;  // null: none
     std::map<http::StreamId, Exchange*> streams;
-    ServerList* home = nullptr;        // holds the connection while it can take a stream; null for a tunnel
-    std::uint64_t sent_before = 0;     // Output::total_sent() when it was last idle
-    std::optional<Time> silent_since;  // it got a request then, and has received nothing since
+    ServerList* home = nullptr;                 // holds the connection while it can take a stream; null for a tunnel
+    std::uint64_t sent_before = 0;              // Output::total_sent() when it was last idle
+    std::optional<Time> silent_since;           // it got a request then, and has received nothing since
+    ProxyProtocol header = ProxyProtocol::off;  // it has begun with this one
     bool is_listed = false;
     bool is_private = false;  // `home` belongs to a client
     bool has_login = false;   // the server knows its user

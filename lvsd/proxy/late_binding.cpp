@@ -78,7 +78,8 @@ bool is_plain(const ServiceConfig& config, const ServiceConfig::PreparedRoute& r
     };
     const auto* to = std::get_if<model::ToPool>(&route.action);
     return to != nullptr && *to == model::ToPool{to->pool} && route.path == model::PathChange{} &&
-           route.settings == model::RouteSettings{.timeout = route.settings.timeout} &&
+           route.settings ==
+               model::RouteSettings{.timeout = route.settings.timeout, .retries = route.settings.retries} &&
            is_idle(config.settings.rules) && is_idle(route.rules);
 }
 

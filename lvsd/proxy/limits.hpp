@@ -24,7 +24,7 @@ public:
     // Counts a request of this rank. False: the server is at its limit, and the request must wait.
     [[nodiscard]] bool take(const Member& server, Time rank) {
         if (server.slots.own == SharedMemory::kNoSlot) return true;
-        if (!take(server.slots.own, server.limit, rank)) return false;
+        if (!take(server.slots.own, server.limit_in_service(), rank)) return false;
         if (take(server.slots.group, server.limit, rank)) return true;
         --own_[server.slots.own].requests;
         return false;
@@ -37,6 +37,7 @@ public:
 
     // Call wait() for the waiting requests in the order of their ranks.
     void wait(const Member& server, Time rank) {
+        if (server.has_own_count) return mark(server.slots.group, server.limit, rank);
         const auto is_full = [&](std::uint16_t slot) { return memory_->count(slot) >= server.limit; };
         mark(server.slots.own, server.limit, rank);
         if (server.slots.group == SharedMemory::kNoSlot) return;

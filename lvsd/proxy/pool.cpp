@@ -44,9 +44,11 @@ Overload& Pool::overload(SharedMemory& memory) {
 
 void Pool::index() {
     keys_.clear();
+    servers_up_ = 0;
     first_slot_ = SharedMemory::kNoSlot;
     for (const auto& server : config_.servers) {
         keys_.push_back(stats_key(server.address));
+        if (server.weight != 0 && !server.is_last_resort) ++servers_up_;
         if (first_slot_ == SharedMemory::kNoSlot) first_slot_ = server.slots.widest();
     }
     scheduler_.configure(config_.scheduling, config_.servers);

@@ -19,7 +19,7 @@ namespace lvs::proxy {
 struct PoolConfig {
     std::uint64_t id = 0;               // a pool continues the one with this id in the former routes of its service
     std::uint64_t part = pool_key("");  // its key in the counters
-    std::string group{};                // empty: none
+    std::string group{};                // empty: none. A pool with counts of its own is a group, too
     Scheduling scheduling{};
     Duration queue_timeout = std::chrono::seconds(5);
     std::vector<Member> servers{};  // also those that are not in use; the sorry server is the last
@@ -53,6 +53,7 @@ public:
     [[nodiscard]] Overload& overload(SharedMemory& memory);
     [[nodiscard]] const PoolConfig& config() const { return config_; }
     [[nodiscard]] Scheduler& scheduler() { return scheduler_; }
+    [[nodiscard]] std::size_t servers_up() const { return servers_up_; }  // healthy, and in use for new requests
     // By stats_key(). Null: there is no such server.
     [[nodiscard]] const Member* find(std::uint64_t server) const;
     [[nodiscard]] const Member* find_in_use(std::uint64_t server) const;
@@ -69,6 +70,7 @@ private:
     PoolConfig config_;
     std::vector<std::uint64_t> keys_;  // stats_key() of each server
     Scheduler scheduler_;
+    std::size_t servers_up_ = 0;
     std::uint16_t first_slot_ = 0;
     Overload own_overload_{};
     State state_ = State::current;

@@ -62,6 +62,7 @@ RouteTable::RouteTable(std::vector<model::RouteMatch> routes) {
         const auto index = static_cast<std::uint32_t>(routes_.size());
         for (const auto& host : host_patterns(match))
             for (const auto& path : path_patterns(match)) {
+                ignores_paths_ &= path.text.empty() && match.suffixes.empty() && match.regex.empty();
                 auto key = path.text;
                 std::ranges::transform(key, key.begin(), folded);
                 all[host][key].push_back({index, path, precedence_of(match, host, path)});
@@ -77,6 +78,10 @@ RouteTable::RouteTable(std::vector<model::RouteMatch> routes) {
             route.headers.push_back(test_of(text, ':'));
         for (const auto& text : route.match.query)
             route.query.push_back(test_of(text, '='));
+        for (const auto& text : route.match.servers_up) {
+            route.health.push_back(model::parse_health_condition(text).value_or(model::HealthCondition{}));
+            servers_up[route.health.back().route] = 0;
+        }
     }
     std::vector<Entry*> ranked;
     for (auto& [host, paths] : all)
@@ -138,6 +143,8 @@ std::string_view RouteTable::unmet_key(const Route& route, const Request& reques
     if (!match.methods.empty() && std::ranges::count(match.methods, head.method) == 0) return "method";
     if (match.clients.is_given() && !match.clients.contains(request.client)) return "client";
     if (!match.suffixes.empty() && std::ranges::none_of(match.suffixes, is_end)) return "path_suffix";
+    for (const auto& condition : route.health)
+        if (!condition.holds(servers_up.at(condition.route))) return "servers_up";
     for (const auto& test : route.headers)
         if (!passes(test, values_of_field(head, test.condition.name))) return "header";
     for (const auto& test : route.query)

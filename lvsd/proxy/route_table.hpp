@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -32,6 +33,7 @@ public:
         std::optional<std::uint32_t> route{};  // its position; absent: none matches
         std::size_t matched = 0;               // the bytes of the path that its prefix or its exact path covers
         bool is_too_costly = false;            // a regular expression has hit its limits, so nothing is known
+        bool goes_as_written = false;          // route_request(): the server gets the written path, not the normal one
     };
     struct Judgement {
         std::string_view unmet_key{};  // the key that the request does not meet; empty: the route matches
@@ -45,6 +47,10 @@ public:
     [[nodiscard]] const model::RouteMatch& match_of(std::uint32_t route) const { return routes_[route].match; }
     // One for each route whose host matches, by position. It is slow.
     [[nodiscard]] std::vector<std::pair<std::uint32_t, Judgement>> explain(const Request& request) const;
+    [[nodiscard]] bool ignores_paths() const { return ignores_paths_; }  // no route has a condition on them
+
+    // For `servers_up`: the number of servers of each route that a condition names. The owner sets the numbers.
+    std::map<std::string, std::size_t> servers_up;
 
 private:
     struct Test {
@@ -55,6 +61,7 @@ private:
         model::RouteMatch match;
         std::optional<Regex> regex{};
         std::vector<Test> headers{}, query{};
+        std::vector<model::HealthCondition> health{};
     };
     struct Entry {  // one host and one path of a route
         std::uint32_t route;
@@ -80,6 +87,7 @@ private:
     std::unordered_map<std::string, Paths, Hash, std::equal_to<>> hosts_;
     Paths any_host_;
     bool has_wildcards_ = false;
+    bool ignores_paths_ = true;
 };
 
 // The decoded values of the parameters with this name in a query, which has no "?".

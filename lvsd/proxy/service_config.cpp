@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/base/host.hpp"
+
 namespace lvs::proxy {
 namespace {
 
@@ -25,6 +27,24 @@ std::uint64_t key_of(const model::ServerTls& tls) {
     return tls.is_on ? out | 1U : 0;
 }
 
+// An error page has a body of its own, and caches must not store it for as long as the content of the route.
+model::HeaderRules for_errors(model::HeaderRules rules) {
+    const auto describes_content = [](std::string_view line) {
+        const auto name = line.substr(0, line.find(':'));
+        for (const auto* each : {"content-type", "content-encoding", "content-disposition", "expires"})
+            if (http::is_same(name, each)) return true;
+        return http::is_same(name, "cache-control") && !line.contains("no-store") && !line.contains("no-cache");
+    };
+    std::erase_if(rules.set, describes_content);
+    std::erase_if(rules.add, describes_content);
+    return rules;
+}
+
+// A value that a client has chosen may be no host.
+bool is_authority(std::string_view text) {
+    return !text.empty() && normalise_host(text).has_value();
+}
+
 }  // namespace
 
 Rewrite::Rewrite(const model::HeaderRules& of_service, const model::HeaderRules& of_route) {
@@ -41,7 +61,16 @@ Rewrite::Rewrite(const model::HeaderRules& of_service, const model::HeaderRules&
         for (const auto& [name, value, known] : fields.all())
             added_.push_back({std::string(name), known, template_of(value)});
         logs_in_ |= http::authenticates_connection(fields);
+        for (const auto& text : rules->replace) {
+            const auto rule = model::parse_replacement(text).value_or(model::Replacement{});
+            if (auto regex = Regex::compile(rule.regex, {.is_metered = true}))
+                replaced_.push_back(
+                    {rule.name, std::make_shared<const Regex>(*std::move(regex)), template_of(rule.value)});
+        }
+        is_empty_ &= *rules == model::HeaderRules{};
     }
+    reads_request_headers_ = uses(model::Variable::header) || uses(model::Variable::header_last);
+    reads_response_headers_ = uses(model::Variable::response_header);
 }
 
 void Rewrite::remove(http::Fields& fields) const {
@@ -57,16 +86,53 @@ void Rewrite::add(http::Head& head, const Variables& variables) const {
         if (!value.is_fixed()) expand(computed, value, variables);
         if (!value.is_fixed() && computed.empty()) continue;
         const auto text = value.is_fixed() ? std::string_view(value.parts.front().text) : trimmed(computed);
-        if (known == http::Known::host && head.status == 0)
-            authority = text;
-        else
+        if (known != http::Known::host || head.status != 0)
             head.fields.add_valid({name, text, known});
+        else if (!value.reads_request_headers() || is_authority(text))
+            authority = text;
     }
     if (authority) head.authority = *std::move(authority);
 }
 
+void Rewrite::replace(http::Head& head, Variables variables) const {
+    Regex::Groups groups;
+    variables.groups = &groups;
+    const auto new_value = [&](std::string_view name, std::string_view written) {
+        std::string value(written);
+        for (const auto& rule : replaced_) {
+            if (!http::is_alike(rule.name, name)) continue;
+            groups = {};
+            const auto found = rule.regex->search(value, &groups);
+            if (found == Regex::Found::no) continue;
+            std::string next;
+            if (found == Regex::Found::yes) expand(next, rule.value, variables);
+            value = trimmed(next);
+        }
+        return value;
+    };
+    http::Fields fields;
+    for (const auto& field : head.fields.all()) {
+        const auto value = new_value(field.name, field.value);
+        const bool fits = fields.bytes() + value.size() <= 2 * http::kResponseLimits.size;
+        if (value == field.value || (!value.empty() && fits)) fields.add_valid({field.name, value, field.known});
+    }
+    head.fields = std::move(fields);
+    if (head.status != 0) return;
+    if (auto authority = new_value("host", head.authority); is_authority(authority))
+        head.authority = std::move(authority);
+}
+
+void Rewrite::apply_to_response(http::Head& head, Variables variables) const {
+    const auto arrived = reads_response_headers_ ? std::make_unique<const http::Head>(head) : nullptr;
+    variables.response_head = arrived.get();
+    remove(head.fields);
+    if (replaces()) replace(head, variables);
+    add(head, variables);
+}
+
 bool Rewrite::uses(model::Variable variable) const {
-    return std::ranges::any_of(added_, [variable](const Added& each) { return each.value.has(variable); });
+    const auto has_it = [variable](const auto& each) { return each.value.has(variable); };
+    return std::ranges::any_of(added_, has_it) || std::ranges::any_of(replaced_, has_it);
 }
 
 bool Rewrite::has(const std::vector<std::string>& names, std::string_view name) {
@@ -81,6 +147,8 @@ ServiceConfig::PreparedRoute::PreparedRoute(const Route& route, const ServiceCon
       hash_by(model::parse_request_key(settings.hash_by).value_or(model::RequestKey{})),
       request(service.settings.rules.request, rules.request),
       response(service.settings.rules.response, rules.response),
+      error(for_errors(service.settings.rules.response), for_errors(rules.response)),
+      realm(realm_of(rules.basic_auth)),
       limit(limit_of(rules.rate_limit, mixed(service.key + part))),
       tls_key(key_of(settings.tls)),
       has_request_id(request.uses(model::Variable::request_id) || response.uses(model::Variable::request_id)) {
@@ -88,6 +156,8 @@ ServiceConfig::PreparedRoute::PreparedRoute(const Route& route, const ServiceCon
     if (const auto* to = std::get_if<model::ToPool>(&action)) pool = service.pools.at(to->pool);
     if (const auto* redirect = std::get_if<model::Redirect>(&action))
         location = template_of(redirect->url == "https" ? "https://${host}${path}${query}" : redirect->url);
+    reads_headers =
+        request.reads_request_headers() || response.reads_request_headers() || location.reads_request_headers();
     if (std::holds_alternative<model::Webroot>(action)) {
         pool = std::make_shared<Pool>();
         pool->configure({.queue_timeout = service.settings.queue_timeout});
@@ -97,7 +167,12 @@ ServiceConfig::PreparedRoute::PreparedRoute(const Route& route, const ServiceCon
 // The matches move to the table.
 ServiceConfig::ServiceConfig(Mode how, const std::vector<Route>& all, std::vector<PoolConfig> pool_configs,
                              model::ProxySettings with, std::string_view name, const ServiceConfig* former)
-    : mode(how), settings(std::move(with)), key(hash_of(name)), limit(limit_of(settings.rules.rate_limit, key)) {
+    : mode(how),
+      settings(std::move(with)),
+      key(hash_of(name)),
+      limit(limit_of(settings.rules.rate_limit, key)),
+      realm(realm_of(settings.rules.basic_auth)),
+      error(for_errors(settings.rules.response), {}) {
     std::map<std::uint64_t, std::shared_ptr<Pool>> known;
     if (former != nullptr && former->mode == mode)
         for (const auto& pool : former->pools)
@@ -115,6 +190,13 @@ ServiceConfig::ServiceConfig(Mode how, const std::vector<Route>& all, std::vecto
     for (const auto& route : all)
         matches.push_back(std::exchange(routes.emplace_back(route, *this).match, {}));
     route_table = RouteTable(std::move(matches));
+    for (const auto& route : routes)
+        if (route.pool && route_table.servers_up.contains(route.name)) counted_routes.push_back(position_of(route));
+}
+
+void ServiceConfig::count_servers_up() {
+    for (const auto position : counted_routes)
+        route_table.servers_up[routes[position].name] = routes[position].pool->servers_up();
 }
 
 std::shared_ptr<Pool> ServiceConfig::successor(const ServiceConfig& former, const PreparedRoute& route) const {
@@ -124,6 +206,7 @@ std::shared_ptr<Pool> ServiceConfig::successor(const ServiceConfig& former, cons
     for (const auto& each : routes) {
         const bool is_compatible = std::holds_alternative<model::ToPool>(each.action) &&
                                    each.tls_key == route.tls_key &&
+                                   each.settings.proxy_protocol == route.settings.proxy_protocol &&
                                    each.settings.server_protocol == route.settings.server_protocol;
         if (route_table.match_of(position_of(each)) == match) return is_compatible ? each.pool : nullptr;
         if (!out && is_compatible &&

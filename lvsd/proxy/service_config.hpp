@@ -11,6 +11,7 @@
 
 #include "lvsd/model/proxy_values.hpp"
 #include "lvsd/proxy/access_log.hpp"
+#include "lvsd/proxy/http/basic_auth.hpp"
 #include "lvsd/proxy/pool.hpp"
 #include "lvsd/proxy/route_table.hpp"
 #include "lvsd/proxy/variables.hpp"
@@ -44,6 +45,12 @@ public:
     void remove(http::Fields& fields) const;  // the fields that are removed or set
     // The fields that are set or added. One whose variables leave it empty is left out.
     void add(http::Head& head, const Variables& variables) const;
+    [[nodiscard]] bool replaces() const { return !replaced_.empty(); }
+    // A line is removed if its new value is empty, or if the search in it is too costly.
+    void replace(http::Head& head, Variables variables) const;
+    void apply_to_response(http::Head& head, Variables variables) const;  // remove(), replace() and add()
+    [[nodiscard]] bool is_empty() const { return is_empty_; }
+    [[nodiscard]] bool reads_request_headers() const { return reads_request_headers_; }
     [[nodiscard]] bool logs_in() const { return logs_in_; }
     [[nodiscard]] bool uses(model::Variable variable) const;
 
@@ -53,10 +60,16 @@ private:
         http::Known known;
         model::Template value;
     };
+    struct Replaced {
+        std::string name;
+        std::shared_ptr<const Regex> regex;
+        model::Template value;
+    };
     [[nodiscard]] static bool has(const std::vector<std::string>& names, std::string_view name);
     std::vector<std::string> set_, removed_;
     std::vector<Added> added_;
-    bool logs_in_ = false;
+    std::vector<Replaced> replaced_;
+    bool logs_in_ = false, is_empty_ = true, reads_request_headers_ = false, reads_response_headers_ = false;
 };
 
 struct Limit {  // `rate_limit`, parsed
@@ -72,11 +85,14 @@ struct ServiceConfig {
         std::shared_ptr<Pool> pool;  // with `webroot` it has only the queue; null: the route responds at once
         model::RequestKey hash_by;
         Rewrite request, response;
+        Rewrite error;                       // for the errors of lvsd-proxy itself
+        std::shared_ptr<const Realm> realm;  // null: no `basic_auth`
         std::optional<Limit> limit;
         std::optional<PathRewrite> rewrite;
         model::Template location;   // for a redirect
         std::uint64_t tls_key = 0;  // a hash of its settings for TLS to servers; 0: it speaks none
         bool has_request_id = false;
+        bool reads_headers = false;  // it has ${header:NAME}
     };
     // `name` keeps the limits of its clients apart from those of other services.
     // The pools of `former` that have the same id go on, and get their new settings. The others are removed.
@@ -90,10 +106,15 @@ struct ServiceConfig {
     // else one with the same servers. It must speak the same protocol. Null: there is none.
     [[nodiscard]] std::shared_ptr<Pool> successor(const ServiceConfig& former, const PreparedRoute& route) const;
     void orphan_pools() const;  // the service is gone
+    void count_servers_up();    // updates RouteTable::servers_up
     Mode mode;
     model::ProxySettings settings;
     std::uint64_t key;  // a hash of its name
     std::optional<Limit> limit;
+    std::shared_ptr<const Realm> realm;         // null: no `basic_auth`
+    Rewrite error;                              // for the errors of requests without a route
+    std::size_t compressor_memory = 0;          // bytes, of all its streams
+    std::vector<std::uint32_t> counted_routes;  // a `servers_up` names them
     std::vector<std::shared_ptr<Pool>> pools;
     std::vector<PreparedRoute> routes;
     RouteTable route_table;

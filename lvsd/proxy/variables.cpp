@@ -5,8 +5,25 @@
 
 #include "lvsd/base/hash.hpp"
 #include "lvsd/base/path.hpp"
+#include "lvsd/proxy/route_table.hpp"
 
 namespace lvs::proxy {
+namespace {
+
+// All its lines as one list (RFC 9110 5.3).
+std::string header_value(const http::Head* head, std::string_view name) {
+    std::string out;
+    if (head == nullptr) return out;
+    for (const auto& value : values_of_field(*head, name))
+        http::append(out, {out.empty() ? "" : ", ", value});
+    return out;
+}
+
+std::string_view last_item(std::string_view list) {
+    return trimmed(list.substr(list.rfind(',') + 1));
+}
+
+}  // namespace
 
 std::string request_id(std::uint64_t request) {
     std::string out(32, '0');
@@ -35,7 +52,10 @@ void expand(std::string& out, const model::Template& text, const Variables& vari
             case request_id: out += proxy::request_id(variables.request); break;
             case server: out += variables.server; break;
             case group: if (variables.groups != nullptr) out += variables.groups->at(part.group); break;
-            case header: case header_last: case response_header: case none: break;
+            case header: out += header_value(variables.request_head, part.name); break;
+            case header_last: out += last_item(header_value(variables.request_head, part.name)); break;
+            case response_header: out += header_value(variables.response_head, part.name); break;
+            case none: break;
         }
         // clang-format on
     }

@@ -5,6 +5,7 @@
 
 #include "lvsd/base/regex.hpp"
 #include "lvsd/model/proxy_values.hpp"
+#include "lvsd/proxy/http/message.hpp"
 
 namespace lvs::proxy {
 
@@ -16,6 +17,7 @@ struct Variables {
     std::uint16_t client_port = 0, port = 0;
     std::uint64_t request = 0;  // see request_id()
     const Regex::Groups* groups = nullptr;
+    const http::Head *request_head = nullptr, *response_head = nullptr;  // as they have arrived; null: no headers
 };
 
 [[nodiscard]] std::string request_id(std::uint64_t request);  // 32 hexadecimal digits

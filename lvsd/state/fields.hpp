@@ -435,6 +435,7 @@ void fields(V& visit, S& s) {
     visit("sticky_cookie", s.sticky_cookie);
     visit("servers", s.servers);
     visit("standby", s.standby);
+    visit("weights", s.weights);
     visit("requests", s.requests);
     visit("hosts", s.match.hosts);
     visit("exact_host", s.match.exact_host);

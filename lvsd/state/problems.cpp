@@ -128,7 +128,7 @@ constexpr std::array kCauses{
              "lvsctl status {1}  # if its servers keep up, raise LimitNOFILE or `workers`"},
     CauseRow{Cause::overloaded, AlertKind::overloaded, "service {1} loses requests that wait for a server",
              "in the last minute a queue was full, `queue_timeout` has passed, or many clients have given up",
-             "lvsctl status {1}  # shows the pool; add servers, or raise `upper_threshold`"},
+             "lvsctl status {1}  # shows the pool; add servers, or raise `upper_threshold` or `max_connections`"},
     CauseRow{Cause::metrics, AlertKind::metrics, "lvsd does not serve its metrics", "{0}",
              "lvsctl reload  # once `listen` of [metrics] is free"},
     CauseRow{Cause::absent_hold, AlertKind::router_held,

@@ -520,10 +520,11 @@ struct HttpRoute {
     bool strips_prefix = false;
     std::uint16_t respond = 0;
     Responses responses{};
-    std::string pool{};          // its name; empty: the route takes no servers
-    bool is_persistent = false;  // its service or its group has `persistence`
-    RouteSecrets secrets{};      // not in the JSON; see with_secrets()
-    std::uint32_t monitor = 0;   // as in the configuration
+    std::string pool{};                    // its name; empty: the route takes no servers
+    bool is_persistent = false;            // its service or its group has `persistence`
+    RouteSecrets secrets{};                // not in the JSON; see with_secrets()
+    std::uint32_t monitor = 0;             // as in the configuration
+    std::vector<std::uint32_t> weights{};  // for `servers` in this pool; empty: their `effective_weight`
     friend bool operator==(const HttpRoute&, const HttpRoute&) = default;
 };
 

@@ -59,6 +59,7 @@ IMPURE = re.compile(
 EXCEPTIONS = [
     ("checkers/http/*", re.compile(r"boost/beast/(http|core)\b|boost/asio/buffer\.hpp")),  # a parser of bytes in memory
     ("lvsd/proxy/http/response.cpp", re.compile(r"boost/beast/http/status\.hpp")),  # the table of reason phrases
+    ("lvsd/proxy/http/basic_auth.cpp", re.compile(r"boost/beast/core/detail/base64\.hpp")),  # decodes text in memory
     ("lvsd/base/pem.hpp", re.compile(r"openssl/")),  # parses text in memory
     ("lvsd/peers/message.cpp", re.compile(r"openssl/")),  # HMAC over bytes in memory
     ("checkers/tls/*", re.compile(r"openssl/|ctime$")),  # TLS over memory buffers; its certificates have dates

@@ -22,6 +22,11 @@ void share_out(Traced& out, const HttpRoute& route, const Service& service) {
     const Server* sorry = nullptr;
     std::vector<const Server*> servers;
     std::uint64_t sum = 0;
+    const auto weight_of = [&route](const Server& each) {
+        const auto position =
+            static_cast<std::size_t>(std::ranges::find(route.servers, each.address) - route.servers.begin());
+        return position < route.weights.size() ? route.weights[position] : each.effective_weight;
+    };
     const auto is_standby = [&route](const Server& each) {
         return std::ranges::count(route.standby, each.address) != 0;
     };
@@ -30,7 +35,7 @@ void share_out(Traced& out, const HttpRoute& route, const Service& service) {
             sorry = &server;
         if (server.is_sorry || std::ranges::count(route.servers, server.address) == 0) continue;
         servers.push_back(&server);
-        if (!is_standby(server)) sum += server.effective_weight;
+        if (!is_standby(server)) sum += weight_of(server);
     }
     for (const auto* server : servers) {
         if (is_standby(*server)) {
@@ -41,7 +46,7 @@ void share_out(Traced& out, const HttpRoute& route, const Service& service) {
                                                                                     : "standby in this pool");
             continue;
         }
-        const auto weight = server->effective_weight;
+        const auto weight = weight_of(*server);
         if (weight != 0 && weight == sum) out.server = server->address;
         out.others.emplace_back(server->address,
                                 weight == 0 ? why_not(*server)
@@ -113,8 +118,11 @@ public:
         for (const auto& route : service_.routes)
             matches.emplace_back(route.match).clients = networks(route.match.clients.written);
         table_ = proxy::RouteTable(std::move(matches));
+        for (const auto& route : service_.routes)
+            if (table_.servers_up.contains(route.name)) table_.servers_up[route.name] = servers_up(route);
         const auto found =
             proxy::route_request(table_, head_, url_.client.value_or(IpAddress()), service_.merges_slashes, *this);
+        if (found.goes_as_written && head_.target != url_.target) say("The server gets the path as it is written.");
         if (found.route) act(*found.route, found.matched);
         return std::move(out_);
     }
@@ -148,6 +156,9 @@ public:
         return passes(service_.routes[route].access, route == chosen_ ? "the route" : "that route");
     }
     bool takes_servers(std::uint32_t route) const { return is_passed() || service_.routes[route].action == "http"; }
+    bool rewrites(std::uint32_t route) const {
+        return service_.routes[route].strips_prefix || !service_.routes[route].rewrite.empty();
+    }
     bool blocks(std::uint32_t route) const {
         return takes_servers(route) ? service_.routes[route].servers.empty() : service_.routes[route].respond >= 400;
     }
@@ -155,6 +166,15 @@ public:
 private:
     bool is_passed() const { return service_.routes.at(0).action == "tls"; }
     void say(std::string_view line) { out_.why += (out_.why.empty() ? "" : "\n") + printable(line); }
+
+    std::size_t servers_up(const HttpRoute& route) const {
+        const auto is_up = [&route](const Server& each) {
+            return each.state == ServerState::up && each.effective_weight != 0 &&
+                   std::ranges::count(route.servers, each.address) != 0 &&
+                   std::ranges::count(route.standby, each.address) == 0;
+        };
+        return static_cast<std::size_t>(std::ranges::count_if(service_.servers, is_up));
+    }
 
     model::Networks networks(const std::vector<std::string>& written) {
         std::vector<std::string> unread;
@@ -186,6 +206,7 @@ private:
         }
         if (access.needs_client_certificate)
             say(fmt::format("A client without a certificate gets 403 from {}.", whose));
+        if (access.needs_password) say(fmt::format("A client without a password gets 401 from {}.", whose));
         if (!access.rate_limit.empty()) say(fmt::format("The `rate_limit` of {} is {}.", whose, access.rate_limit));
         return true;
     }
@@ -219,7 +240,8 @@ private:
                                 .authority = head_.authority,
                                 .target = head_.target,
                                 .port = url_.port,
-                                .groups = &groups};
+                                .groups = &groups,
+                                .request_head = &head_};
         std::optional target = head_.target;
         if (route.rewrite == kHidden) {
             say("The path is rewritten; run this as root to see how.");
@@ -239,6 +261,9 @@ private:
             say(fmt::format("The response is {}.", route.respond));
         else if (route.action == "webroot")
             say("The response is a file in its `webroot`.");
+        else if (route.monitor != 0)
+            say(fmt::format("Servers that are up: {}. With `monitor = {}` the response is {}.", servers_up(route),
+                            route.monitor, servers_up(route) >= route.monitor ? 200 : 503));
         else if (!takes_servers(index))
             say(fmt::format("The route has `{}`.", route.action));
         else

@@ -58,6 +58,7 @@ state::HttpRoute shown_route(const model::VirtualService& config, const model::H
     if (!route.path.rewrite.empty()) out.rewrite = kHidden;
     out.strips_prefix = route.path.strips_prefix;
     out.respond = fixed_status(action);
+    out.monitor = monitored_servers(action);
     out.access = state::access_of(route.rules);
     out.requests = by_status(counts);
     out.duration = counts.duration;
@@ -102,6 +103,17 @@ proxy::Member member_of(const model::RealServer& config, const engine::ServerSta
             .cookie = config.cookie};
 }
 
+// The effective weights of the servers of a pool, whether it uses them or not.
+std::vector<std::uint32_t> weights_in(const engine::ServiceStatus& status, std::size_t pool) {
+    std::vector<std::uint32_t> out;
+    for (const auto position : status.pool_servers[pool]) {
+        const auto& server = status.servers[position];
+        const auto& use = status.config->pools[pool].servers[out.size()];
+        out.push_back(static_cast<std::uint32_t>(engine::weight_in_pool(use, server, server.effective_weight)));
+    }
+    return out;
+}
+
 // The servers of a pool that are ejected, if another one can serve.
 std::set<Endpoint> ejected_from(const engine::ServiceStatus& status, std::size_t pool, const Outliers& outliers) {
     const auto& config = *status.config;
@@ -109,12 +121,13 @@ std::set<Endpoint> ejected_from(const engine::ServiceStatus& status, std::size_t
     const auto key = proxy::pool_key(config.pools[pool].name);
     std::set<Endpoint> out;
     bool has_others = false;
-    for (const auto position : status.pool_servers[pool]) {
-        const auto& server = status.servers[position];
+    const auto weights = weights_in(status, pool);
+    for (std::size_t i = 0; i < weights.size(); ++i) {
+        const auto& server = status.servers[status.pool_servers[pool][i]];
         if (outliers.is_ejected(config.name, proxy::stats_key(key, proxy::stats_key(server.address))))
             out.insert(server.address);
         else
-            has_others |= server.effective_weight != 0 && status.uses(pool, server);
+            has_others |= weights[i] != 0 && status.uses(pool, server);
     }
     return has_others ? out : std::set<Endpoint>();
 }
@@ -127,9 +140,14 @@ std::vector<proxy::Member> pool_members(const engine::ServiceStatus& status, std
     bool is_served = false;
     for (const auto position : status.pool_servers[pool]) {
         const auto& server = status.servers[position];
-        const auto weight =
-            status.uses(pool, server) && !ejected.contains(server.address) ? server.effective_weight : 0;
+        const auto& use = config.pools[pool].servers[out.size()];
+        const bool is_used = status.uses(pool, server) && !ejected.contains(server.address);
+        const auto weight = is_used ? engine::weight_in_pool(use, server, server.effective_weight) : 0;
         auto& member = out.emplace_back(member_of(config.servers[position], server, weight));
+        member.limit = use.upper_threshold.value_or(member.limit);
+        member.has_own_count = use.upper_threshold || config.proxy.separates_limits;
+        member.is_last_resort =
+            weight != 0 && (server.state != engine::ServerState::up || server.failed_pools.contains(pool));
         member.has_sessions =
             server.has_sessions && status.sticky_pools.contains(pool) && !server.failed_pools.contains(pool);
         is_served |= weight != 0;
@@ -139,6 +157,7 @@ std::vector<proxy::Member> pool_members(const engine::ServiceStatus& status, std
     const bool can_serve = sorry.state == engine::ServerState::sorry || sorry.state == engine::ServerState::standby;
     out.push_back(
         {.address = sorry.address, .weight = can_serve && !is_served ? 1U : 0U, .host = config.sorry_server->host});
+    out.back().is_last_resort = true;
     return out;
 }
 
@@ -156,6 +175,8 @@ void add_routes(proxy::Service& out, const engine::ServiceStatus& status, const 
     for (std::size_t i = 0; i < config.pools.size(); ++i) {
         auto& pool = out.pools.emplace_back(pool_config(config, config.pools[i]));
         pool.servers = pool_members(status, i, outliers);
+        if (pool.group.empty() && std::ranges::any_of(pool.servers, &proxy::Member::has_own_count))
+            pool.group = config.name + '/' + config.pools[i].name;
         out.parts.insert(pool.part);
         for (const auto& server : std::span(pool.servers).first(config.pools[i].servers.size())) {
             const auto key = proxy::stats_key(server.address);
@@ -233,11 +254,13 @@ std::vector<Endpoint> show_pool(const engine::ServiceStatus& status, std::size_t
     const auto ejected = ejected_from(status, pool, outliers);
     std::vector<Endpoint> standby;
     bool has_limit = false;
-    for (const auto position : status.pool_servers[pool]) {
+    const auto weights = weights_in(status, pool);
+    for (std::size_t i = 0; i < weights.size(); ++i) {
+        const auto position = status.pool_servers[pool][i];
         const auto& server = status.servers[position];
         has_limit |= config.servers[position].upper_threshold != 0;
         const bool is_ejected = ejected.contains(server.address);
-        if (server.effective_weight != 0 && (is_ejected || !status.uses(pool, server)))
+        if (server.effective_weight != 0 && (is_ejected || weights[i] == 0 || !status.uses(pool, server)))
             standby.push_back(server.address);
         const auto part = proxy::stats_key(key, proxy::stats_key(server.address));
         const auto counts = total_of(config.name, part);
@@ -346,7 +369,12 @@ void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_o
         const auto total = total_of(config.name, key);
         auto& shown = out.routes.emplace_back(shown_route(config, route, total));
         shown.responses = outliers.responses(config.name, key, total, true);
-        if (const auto* to = std::get_if<model::ToPool>(&route.action)) shown.standby = standby[to->pool];
+        const auto* to = std::get_if<model::ToPool>(&route.action);
+        if (to == nullptr || to->pool >= status.pools.size()) continue;
+        shown.standby = standby[to->pool];
+        const auto has_weight = [](const model::PoolServer& each) { return each.weight.has_value(); };
+        if (std::ranges::any_of(config.pools[to->pool].servers, has_weight))
+            shown.weights = weights_in(status, to->pool);
     }
 }
 

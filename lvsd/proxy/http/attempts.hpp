@@ -43,12 +43,18 @@ public:
         state_ = State::unconnected;
         if (++refusals_ >= kMaxRefusals || (was_first_stream && ++repeats_ >= kMaxRepeats)) failed_.push_back(server_);
     }
+    void forget_failed() {
+        forgotten_ = static_cast<std::uint8_t>(failures());
+        failed_.clear();
+    }
 
     [[nodiscard]] State state() const { return state_; }
     [[nodiscard]] const Endpoint& server() const { return server_; }  // the latest one, as configured
     [[nodiscard]] const std::vector<Endpoint>& failed() const { return failed_; }
-    [[nodiscard]] bool has_lost_idle() const { return has_lost_idle_; }  // see Loss::was_idle
-    [[nodiscard]] int final_status() const { return final_status_; }     // for the client, if no server is left
+    [[nodiscard]] std::size_t failures() const { return forgotten_ + failed_.size(); }
+    [[nodiscard]] bool was_unread() const { return final_status_ == 503; }  // by every server
+    [[nodiscard]] bool has_lost_idle() const { return has_lost_idle_; }     // see Loss::was_idle
+    [[nodiscard]] int final_status() const { return final_status_; }        // for the client, if no server is left
 
 private:
     static constexpr std::uint8_t kMaxRepeats = 3;  // for a request whose server has not failed
@@ -57,7 +63,7 @@ private:
     Endpoint server_;
     std::vector<Endpoint> failed_;
     int final_status_ = 503;
-    std::uint8_t repeats_ = 0, refusals_ = 0;
+    std::uint8_t repeats_ = 0, refusals_ = 0, forgotten_ = 0;
     State state_ = State::unconnected;
     bool has_lost_idle_ = false;
 };

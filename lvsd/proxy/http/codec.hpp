@@ -104,6 +104,7 @@ public:
     // ---- only to a client
     virtual void announce_drain() {}  // asks for no more requests, but still takes them (RFC 9113 6.8)
     virtual void set_limits(HeadLimits /*limits*/) {}
+    virtual void allow_resets(std::uint32_t /*count*/) {}  // so many streams without a response were no attack
     [[nodiscard]] virtual bool is_in_head() const { return false; }
     virtual void time_out() { state_ = State::closed; }  // it has had no stream for too long
 

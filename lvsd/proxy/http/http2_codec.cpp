@@ -13,6 +13,9 @@
 
 #include "lvsd/base/base.hpp"
 
+// nghttp2 has it from 1.57 on, and some distributions have added it to older versions.
+extern "C" [[gnu::weak]] void nghttp2_option_set_stream_reset_rate_limit(nghttp2_option*, std::uint64_t, std::uint64_t);
+
 namespace lvs::proxy::http {
 namespace {
 
@@ -95,7 +98,7 @@ struct Http2Codec::Callbacks {
     static int on_begin(nghttp2_session* session, const nghttp2_frame* frame, void* self) {
         auto& codec = of(self);
         if (frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
-            if (++codec.unanswered_ > kMaxUnanswered) {
+            if (++codec.unanswered_ > codec.max_unanswered_) {
                 codec.is_draining_ = true;
                 nghttp2_session_terminate_session(session, NGHTTP2_ENHANCE_YOUR_CALM);
             }
@@ -208,8 +211,12 @@ struct Http2Codec::Callbacks {
 
 // ---- the connection -----------------------------------------------------------------------------------------
 
-Http2Codec::Http2Codec(Role role, HeadLimits limits, std::uint32_t expected_streams)
-    : limits_(limits), stream_limit_(expected_streams), is_server_(role == Role::server) {
+Http2Codec::Http2Codec(Role role, HeadLimits limits, std::uint32_t streams, bool is_encrypted)
+    : limits_(limits),
+      stream_limit_(streams),
+      max_unanswered_(std::max(kMaxUnanswered, 2 * streams)),
+      is_server_(role == Role::server),
+      is_encrypted_(is_encrypted) {
     is_multiplexed_ = true;
     nghttp2_session_callbacks* callbacks = nullptr;
     nghttp2_option* options = nullptr;
@@ -225,12 +232,16 @@ Http2Codec::Http2Codec(Role role, HeadLimits limits, std::uint32_t expected_stre
     nghttp2_option_set_no_closed_streams(options, 1);
     nghttp2_option_set_no_http_messaging(options, 1);
     nghttp2_option_set_max_send_header_block_length(options, 4 * kResponseLimits.size);
+    // Its limit would also count expired deadlines. `unanswered_` replaces it.
+    if (nghttp2_option_set_stream_reset_rate_limit != nullptr)
+        nghttp2_option_set_stream_reset_rate_limit(options, UINT32_MAX, UINT32_MAX);
+    if (streams == 0) streams = kDefaultStreams;
     const auto create = is_server_ ? nghttp2_session_server_new3 : nghttp2_session_client_new3;
     LVS_ASSERT(create(&session_, callbacks, this, options, &allocator) == 0);
     nghttp2_session_callbacks_del(callbacks);
     nghttp2_option_del(options);
     using Settings = std::vector<nghttp2_settings_entry>;
-    const auto settings = is_server_ ? Settings{{NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, kMaxStreams}}
+    const auto settings = is_server_ ? Settings{{NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, streams}}
                                      : Settings{{NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
                                                 {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kDownloadWindow}};
     nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, settings.data(), settings.size());
@@ -413,11 +424,11 @@ void Http2Codec::send(StreamId stream, const Head& head) {
     if (state == nullptr) return;
     const fmt::format_int status(head.status), length(head.length.value_or(0));
     auto fields =
-        is_server_
-            ? as_fields({as_field(":status", status.c_str())}, head.fields)
-            : as_fields({as_field(":method", head.method), as_field(":scheme", "http"), as_field(":path", head.target),
-                         as_field(":authority", head.authority), as_field("te", "trailers")},
-                        head.fields);
+        is_server_ ? as_fields({as_field(":status", status.c_str())}, head.fields)
+                   : as_fields({as_field(":method", head.method), as_field(":scheme", is_encrypted_ ? "https" : "http"),
+                                as_field(":path", head.target), as_field(":authority", head.authority),
+                                as_field("te", "trailers")},
+                               head.fields);
     if (head.length) fields.push_back(as_field("content-length", length.c_str()));
     const nghttp2_data_provider provider{.source = {}, .read_callback = Callbacks::read_data};
     const auto* body = head.has_body ? &provider : nullptr;
@@ -429,7 +440,7 @@ void Http2Codec::send(StreamId stream, const Head& head) {
         // Each successful response allows the client one more reset. An error does not: it may involve no server.
         unanswered_ -= std::min(unanswered_, head.status < 400 ? 2U : 1U);
         nghttp2_submit_response(session_, wire_id(stream), fields.data(), fields.size(), body);
-    } else if (nghttp2_session_get_outbound_queue_size(session_) < kMaxStreams) {  // a server can flood us with 1xx
+    } else if (nghttp2_session_get_outbound_queue_size(session_) < kDefaultStreams) {  // a server can flood us with 1xx
         nghttp2_submit_headers(session_, NGHTTP2_FLAG_NONE, wire_id(stream), nullptr, fields.data(), fields.size(),
                                nullptr);
     }

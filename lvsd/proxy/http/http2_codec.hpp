@@ -4,15 +4,17 @@
 //
 // Each stream has its own flow control, and the window of the connection is given back at once. So a stream that waits
 // delays no other. The memory of a connection is bounded:
-//   - A client has at most kMaxStreams streams, and each has one head within its HeadLimits.
+//   - A client has a limited number of streams, and each has one head within its HeadLimits.
 //   - A peer may send one window of Data beyond the Data that was passed on. The window of an upload grows while its
 //     server keeps up, from a budget of the connection.
 //   - The codec takes no input while many frames wait for the peer.
-//   - The connection ends if the client's streams exceed the responses by kMaxUnanswered.
+//   - The connection ends if the client's streams exceed the responses by kMaxUnanswered, or by twice their limit.
+//     Those of allow_resets() do not count.
 //
 // CONNECT is refused, so browsers open WebSockets with HTTP/1.1.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <memory>
 
@@ -24,11 +26,12 @@ namespace lvs::proxy::http {
 
 class Http2Codec final : public Codec {
 public:
-    static constexpr std::uint32_t kMaxStreams = 100, kMaxUnanswered = 1000;
+    static constexpr std::uint32_t kDefaultStreams = 100, kMaxUnanswered = 1000;
     enum class Role : std::uint8_t { server, client };  // the proxy's role
 
-    // `expected_streams`: the stream_limit() of an earlier connection to this server, until its settings arrive.
-    Http2Codec(Role role, HeadLimits limits, std::uint32_t expected_streams = 0);
+    // `streams` is the limit for a client; 0: kDefaultStreams. For a server it is the stream_limit() of an earlier
+    // connection, until its settings arrive. `is_encrypted` gives requests their scheme.
+    Http2Codec(Role role, HeadLimits limits, std::uint32_t streams = 0, bool is_encrypted = false);
     ~Http2Codec() override;
 
     [[nodiscard]] std::optional<Event> decode(std::string_view& bytes, bool is_last) override;
@@ -44,6 +47,7 @@ public:
     [[nodiscard]] bool has_unsent(StreamId stream) const override;
     [[nodiscard]] std::uint64_t progress() const override { return progress_; }
     void set_limits(HeadLimits limits) override { limits_ = limits; }
+    void allow_resets(std::uint32_t count) override { unanswered_ -= std::min(unanswered_, count); }
     void announce_drain() override;
     void drain() override;
     void time_out() override;
@@ -89,7 +93,8 @@ private:
     std::size_t grown_ = 0;  // the sum by which the windows have grown
     std::uint32_t unanswered_ = 0;
     std::uint32_t stream_limit_;
-    bool is_server_;
+    std::uint32_t max_unanswered_;
+    bool is_server_, is_encrypted_;
     bool is_draining_ = false;  // no more streams
 };
 

@@ -83,7 +83,8 @@ Variables Request::variables() const {
             .target = head_->target,
             .client_port = origin.source.port,
             .port = origin.destination.port,
-            .request = number_};
+            .request = number_,
+            .request_head = written_head_.get()};
 }
 
 }  // namespace lvs::proxy

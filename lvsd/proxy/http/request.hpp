@@ -74,6 +74,10 @@ public:
     // ---- to a server
     void save_target() { written_target_ = head_->target; }  // before the target changes in place
     void set_target(std::string target);
+    void restore_target() {
+        if (!written_target_.empty()) head_->target = written_target_;
+    }
+    void save_head() { written_head_ = std::make_unique<const http::Head>(*head_); }  // for ${header:NAME}
     void classify();                               // finds its Replay, and whether it awaits status 100
     void send(const http::Channel& server) const;  // all that has come so far
     void send_end(const http::Channel& server) const;
@@ -97,7 +101,8 @@ private:
     Sender sender_;
     std::uint64_t number_;
     std::unique_ptr<http::Head> head_;
-    std::string written_target_;  // empty: the target has not changed
+    std::unique_ptr<const http::Head> written_head_;  // null: nobody needs it
+    std::string written_target_;                      // empty: the target has not changed
     std::string body_;
     http::Trailers trailers_;
     std::uint64_t size_ = 0;

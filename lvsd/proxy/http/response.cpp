@@ -42,6 +42,7 @@ http::Head render(LocalReply& reply, const ServiceConfig& service, const Route* 
         if (!reply.body.empty()) head.fields.add_valid({"Content-Type", "text/plain"});
     }
     if (!reply.location.empty()) head.fields.add_valid({"Location", reply.location});
+    if (!reply.challenge.empty()) head.fields.add_valid({"WWW-Authenticate", reply.challenge});
     if (reply.retry_after != Duration{})
         head.fields.add_valid(
             {"Retry-After", std::to_string(std::chrono::ceil<std::chrono::seconds>(reply.retry_after).count())});

@@ -40,15 +40,20 @@ private:
 struct LocalReply {
     enum class Kind : std::uint8_t {
         error,
-        action,  // the route's rules for response headers apply
+        action,  // the route's rules for headers that describe the content apply, too
     };
     Kind kind = Kind::error;
     int status = 0;
-    std::string_view reason{};  // static text for the log
-    Duration retry_after{};     // 0: none
-    std::string location{};     // empty: none
-    std::string body{};         // text/plain; empty: an error or a redirect gets the page for its status
+    std::string_view reason{};     // static text for the log
+    Duration retry_after{};        // 0: none
+    std::string location{};        // empty: none
+    std::string body{};            // text/plain; empty: an error or a redirect gets the page for its status
+    std::string_view challenge{};  // that of a Realm; empty: none
 };
+
+[[nodiscard]] inline LocalReply unauthorized(const Realm& realm, std::string_view reason) {
+    return {.status = 401, .reason = reason, .challenge = realm.challenge};
+}
 
 // The page of the route, which may be null, or else of the service. Null: neither has one.
 [[nodiscard]] const model::ErrorPage* error_page(const ServiceConfig& service, const Route* route, int status);

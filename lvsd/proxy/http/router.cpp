@@ -32,6 +32,7 @@ void rewrite_headers(Request& request, const Rewrite& rules, const model::ProxyS
     auto& fields = head.fields;
     if (head.authority.empty()) head.authority = to_string(sender.origin().destination);
     rules.remove(fields);
+    if (rules.replaces()) rules.replace(head, request.variables());
     std::string chain;  // the addresses that trusted proxies have sent
     if (settings.x_forwarded)
         fields.erase_known_if([&](const http::Field& field) {
@@ -70,10 +71,13 @@ public:
             passes_service();
             return;
         }
+        if (!config_.counted_routes.empty()) config_.count_servers_up();
         const auto found = route_request(config_.route_table, head_, request_.sender().address(),
                                          config_.settings.merges_slashes, *this);
+        if (to_.route != nullptr && to_.route->reads_headers) request_.save_head();
         if (!found.route || config_.mode != Mode::http) return;
         matched_ = found.matched;
+        goes_as_written_ = found.goes_as_written;
         std::visit([this](const auto& action) { this->act(action); }, to_.route->action);
         LVS_ASSERT(reply_ || to_.route->pool);
     }
@@ -84,8 +88,11 @@ public:
     }
     void on_reading(std::string_view /*path*/, std::optional<std::uint32_t> /*route*/) {}
     void refuse(Refusal why) { refuse(status_of(why), refusal_text(why)); }
-    bool passes_service() { return passes(config_.settings.rules, config_.limit); }
-    bool passes(std::uint32_t route) { return passes(config_.routes[route].rules, config_.routes[route].limit); }
+    bool passes_service() { return passes(config_.settings.rules, config_.limit, config_.realm.get()); }
+    bool passes(std::uint32_t route) {
+        return passes(config_.routes[route].rules, config_.routes[route].limit, config_.routes[route].realm.get());
+    }
+    bool rewrites(std::uint32_t route) const { return config_.routes[route].rewrite.has_value(); }
     bool takes_servers(std::uint32_t route) const {
         return std::holds_alternative<model::ToPool>(config_.routes[route].action);
     }
@@ -97,13 +104,25 @@ public:
 private:
     void act(const model::ToPool& action) {
         const auto& route = *to_.route;
+        if (action.monitor != 0) return report_health(action.monitor);
         if ((route.rewrite && !rewrite_path()) || !accepts_length()) return;
         if (!action.sticky_cookie.empty())
             to_.sticky = route.pool->server_of(http::cookie_of(head_.fields, action.sticky_cookie));
         if (route.pool->config().scheduling.method == Scheduling::Method::hash) to_.hash = key_of(route.hash_by);
+        if (goes_as_written_) request_.restore_target();
+        if (route.settings.compression.is_on)
+            to_.compressor = std::make_unique<Compressor>(route.settings.compression, head_, config_.compressor_memory);
         to_.logs_in = http::authenticates_connection(head_.fields) || route.request.logs_in();
         request_.classify();
         rewrite_headers(request_, route.request, config_.settings);
+        if (route.reads_headers) to_.logs_in |= http::authenticates_connection(head_.fields);
+    }
+
+    void report_health(std::uint32_t needed) {
+        if (to_.route->pool->servers_up() >= needed)
+            answer(200).body = "200 OK\n";
+        else
+            answer(503);
     }
 
     // It sees the new path, and the groups of the former one.
@@ -155,7 +174,7 @@ private:
         return true;
     }
 
-    bool passes(const model::Rules& rules, const std::optional<Limit>& limit) {
+    bool passes(const model::Rules& rules, const std::optional<Limit>& limit, const Realm* realm) {
         const auto& sender = request_.sender();
         if (rules.filters_clients() && !rules.admits(sender.address()))
             refuse(403, "the client is not allowed");
@@ -163,7 +182,18 @@ private:
             refuse(403, "the client has no certificate");
         else if (limit && !rules.rate_limit.except.contains(sender.address()))
             count(*limit);
+        if (realm != nullptr && !reply_) demand_password(*realm);
         return !reply_;
+    }
+
+    void demand_password(const Realm& realm) {
+        auto check = password_check(realm, head_.fields);
+        if (!check) {
+            reply_ = unauthorized(realm, "the request has no password");
+            return;
+        }
+        if (!to_.login) to_.login = std::make_unique<Login>();
+        to_.login->checks.emplace_back(&realm, *std::move(check));
     }
 
     void count(const Limit& limit) {
@@ -200,7 +230,8 @@ private:
     http::Head& head_;
     Destination& to_;
     std::optional<LocalReply>& reply_;
-    std::size_t matched_ = 0;  // as in RouteTable::Found
+    std::size_t matched_ = 0;       // as in RouteTable::Found
+    bool goes_as_written_ = false;  // likewise
 };
 
 }  // namespace
@@ -209,23 +240,25 @@ std::optional<LocalReply> dispatch(ServiceConfig& config, SharedMemory& memory, 
                                    Destination& out) {
     std::optional<LocalReply> reply;
     Router(config, memory, now, request, out, reply).run();
+    // A refusal costs no hash, and does not show whether the password is right.
+    if (out.login && reply && reply->kind == LocalReply::Kind::action) out.login->reply.swap(reply);
     return reply;
 }
 
-void add_response_headers(http::Head& head, const Request& request, const Destination& to, const Endpoint& address) {
+void rewrite_response(http::Head& head, const Request& request, const Destination& to, const Endpoint& address) {
     const auto& route = *to.route;
     const auto name = sticky_cookie(route.action);
-    if (!route.response.adds() && name.empty()) return;
+    if (route.response.is_empty() && name.empty()) return;
     const auto key = stats_key(address);
     const auto* server = route.pool ? route.pool->find(key) : nullptr;
-    if (route.response.adds()) {
+    if (!route.response.is_empty()) {
         auto values = request.variables();
         auto shown = server != nullptr ? server->name : std::string();  // a reload may have removed it
         if (shown.empty() && address != Endpoint{}) shown = to_string(address);
         values.server = shown;
-        route.response.add(head, values);
+        route.response.apply_to_response(head, values);
     }
-    if (name.empty() || key == to.sticky) return;
+    if (name.empty() || key == to.sticky || address == Endpoint{}) return;
     const auto value = server == nullptr || server->cookie.empty() ? fmt::format("{:x}", key) : server->cookie;
     head.fields.add_valid({"Set-Cookie", fmt::format("{}={}; Path=/; HttpOnly{}", name, value,
                                                      request.sender().is_https() ? "; Secure" : "")});

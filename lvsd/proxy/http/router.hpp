@@ -6,10 +6,17 @@
 // rewrite the path, and then reply or rewrite the headers.
 #pragma once
 
+#include "lvsd/proxy/http/compressor.hpp"
 #include "lvsd/proxy/http/request.hpp"
 #include "lvsd/proxy/http/response.hpp"
 
 namespace lvs::proxy {
+
+// The checks that a request must pass before its route acts.
+struct Login {
+    std::vector<std::pair<const Realm*, PasswordCheck>> checks;  // never empty
+    std::optional<LocalReply> reply;                             // the client gets it afterwards
+};
 
 // The route of a request, and its wishes for a server.
 struct Destination {
@@ -17,13 +24,15 @@ struct Destination {
     std::uint64_t sticky = 0;                       // stats_key() of the server in the cookie, or 0
     std::optional<std::uint64_t> hash{};            // by `hash_by`; absent: by the client
     bool logs_in = false;                           // the request authenticates its connection
+    std::unique_ptr<Login> login{};                 // null: it needs no password, or has passed
+    std::unique_ptr<Compressor> compressor{};       // null: the response stays as it is
 };
 
-// Sets `out`, counts the request for `rate_limit`, and rewrites it. Absent: the request needs a server or a file.
+// Sets `out`, counts the request for `rate_limit`, and rewrites it. Absent: it needs a login, a server or a file.
 [[nodiscard]] std::optional<LocalReply> dispatch(ServiceConfig& config, SharedMemory& memory, Time now,
                                                  Request& request, Destination& out);
 
-// Adds the route's response headers, and the sticky cookie for the server with this address.
-void add_response_headers(http::Head& head, const Request& request, const Destination& to, const Endpoint& address);
+// Applies the route's rules for response headers, and adds the sticky cookie for the server with this address.
+void rewrite_response(http::Head& head, const Request& request, const Destination& to, const Endpoint& address);
 
 }  // namespace lvs::proxy

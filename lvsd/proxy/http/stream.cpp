@@ -73,6 +73,16 @@ void Stream::begin() {
     response_.expect_tunnel();
 }
 
+void Stream::on_password(bool is_right) {
+    auto& checks = destination_.login->checks;
+    const auto& realm = *checks.back().first;
+    checks.pop_back();
+    if (is_right && !checks.empty()) return;
+    const auto login = std::move(destination_.login);
+    if (!is_right) return respond(unauthorized(realm, "the user or the password is wrong"));
+    if (login->reply) respond(*std::move(login->reply));
+}
+
 void Stream::on_request_data(const http::Data& data) {
     request_.count(data);
     if (request_.phase() != Request::Phase::tunnel) {
@@ -159,9 +169,10 @@ void Stream::on_response(Time now, http::Message&& message) {
         access_.bytes += data->size();
         if (response_.length() && access_.bytes > *response_.length())
             return abort({ErrorCode::internal, 0, "the response is longer than its Content-Length"});
-        client_.send(*data);
+        may_compress() ? destination_.compressor->write(data->bytes) : client_.send(*data);
     } else if (auto* trailers = std::get_if<http::Trailers>(&message)) {
         route().response.remove(trailers->fields);
+        if (may_compress()) finish_compressor();
         client_.send(*trailers);
     } else {
         on_response_end();
@@ -171,12 +182,15 @@ void Stream::on_response(Time now, http::Message&& message) {
 void Stream::on_response_head(http::Head& head) {
     request_.release();
     if (head.status < 200 || head.status == 204) head.length.reset();  // RFC 9110 8.6
-    route().response.remove(head.fields);
-    if (head.status < 200 && head.status != 101) return client_.send(head);
+    if (head.status < 200 && head.status != 101) {
+        route().response.remove(head.fields);
+        return client_.send(head);
+    }
     response_.on_head(head);
     access_.status = head.status;
     head.closes = !request_.has_ended() && response_.kind() == Response::Kind::stops_upload;
-    add_response_headers(head, request_, destination_, attempts_.server());
+    rewrite_response(head, request_, destination_, attempts_.server());
+    if (may_compress() && !destination_.compressor->begin(head)) destination_.compressor.reset();
     client_.send(head);
     if (is_tunnel() && request_.phase() == Request::Phase::done) request_.begin_tunnel();
 }
@@ -184,9 +198,21 @@ void Stream::on_response_head(http::Head& head) {
 void Stream::on_response_end() {
     if (response_.length() && access_.bytes != *response_.length())
         return abort({ErrorCode::internal, 0, "the response is shorter than its Content-Length"});
+    if (may_compress()) finish_compressor();
     response_.end();
     client_.send(http::End{});
     if (response_.kind() == Response::Kind::stops_upload && (!request_.has_ended() || is_flushing())) abort({});
+}
+
+void Stream::flush_compressor() {
+    if (!may_compress() || response_.phase() != Response::Phase::body) return;
+    const auto bytes = destination_.compressor->flush();
+    if (!bytes.empty()) client_.send(http::Data{bytes});
+}
+
+void Stream::finish_compressor() {
+    client_.send(http::Data{destination_.compressor->finish()});
+    destination_.compressor.reset();
 }
 
 void Stream::on_response_reset(const http::Reset& reset) {
@@ -213,6 +239,8 @@ Duration Stream::timeout() const {
 }
 
 void Stream::on_time(Time now) {
+    if (awaits_login() && now - access_.since >= config_->settings.queue_timeout)
+        return on_no_server("the password was not checked within queue_timeout");
     if (now - active_ < timeout()) return;
     const bool owes_data = request_.expects_data() && request_.phase() != Request::Phase::awaits_continue;
     const bool awaits_client =
@@ -240,6 +268,7 @@ void Stream::fail(const http::Reset& reset) {
 void Stream::abort(const http::Reset& reset) {
     if (response_.phase() != Response::Phase::done || is_tunnel()) {
         access_.reason = reset.reason;
+        flush_compressor();
         client_.send(reset);
     } else if (!request_.has_ended()) {
         client_.send(http::Reset{ErrorCode::no_error});
@@ -251,10 +280,10 @@ void Stream::respond(LocalReply&& reply) {
     if (config_->mode != Mode::http) return abort({ErrorCode::internal, reply.status, reply.reason});
     access_.reason = reply.reason;
     auto head = render(reply, *config_, destination_.route);
-    if (reply.kind == LocalReply::Kind::action) {
-        route().response.remove(head.fields);
-        add_response_headers(head, request_, destination_, {});
-    }
+    if (reply.kind == LocalReply::Kind::action)
+        rewrite_response(head, request_, destination_, {});
+    else
+        rewrite_error(head);
     send_own(head, reply.body);
 }
 
@@ -262,7 +291,16 @@ void Stream::respond(int status, std::string_view type, std::string_view text) {
     http::Head head;
     head.status = status;
     head.fields.add_valid({"Content-Type", type});
+    if (status >= 400) rewrite_error(head);
     send_own(head, text);
+}
+
+void Stream::rewrite_error(http::Head& head) {
+    const auto& rules = destination_.route != nullptr ? route().error : config_->error;
+    if (rules.is_empty()) return;
+    auto values = request_.variables();
+    if (destination_.route == nullptr) values.request_head = &request_.head();
+    rules.apply_to_response(head, values);
 }
 
 void Stream::send_own(http::Head& head, std::string_view text) {

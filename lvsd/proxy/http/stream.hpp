@@ -45,11 +45,21 @@ public:
     void on_time(Time now);
     void set_config(std::shared_ptr<ServiceConfig> config);  // only Mode::tcp
 
+    // ---- `basic_auth`; it comes before the server
+    [[nodiscard]] bool awaits_login() const { return destination_.login != nullptr; }
+    [[nodiscard]] const PasswordCheck& password_check() const { return destination_.login->checks.back().second; }
+    void on_password(bool is_right);
+
+    // ---- `compress`
+    [[nodiscard]] bool may_compress() const { return destination_.compressor != nullptr; }
+    void flush_compressor();  // call it after the last message of a read
+
     // ---- the server
     [[nodiscard]] bool needs_server() const { return server_.codec == nullptr && !has_ended(); }
     // Sends the request so far. `address` is as configured, and `port` is the one of the connection.
     void attach(http::Channel server, const Endpoint& address, std::uint16_t port);
     void on_connected();
+    void forget_failed_servers() { attempts_.forget_failed(); }
     void on_no_server(std::string_view reason);  // `reason` counts unless a server has failed
     void on_file(const std::string* text);       // for a route with `webroot`; null: there is no such file
     // Whether the request should take the risk of a connection that has been idle for this long.
@@ -78,6 +88,8 @@ private:
     void on_request_end();
     void on_response_head(http::Head& head);
     void on_response_end();
+    void finish_compressor();
+    void rewrite_error(http::Head& head);
     void on_response_reset(const http::Reset& reset);
     void fail(const http::Reset& reset);
     void abort(const http::Reset& reset);

@@ -27,10 +27,11 @@ std::unexpected<Error> wrong(std::string why) {
 
 int choose_protocol(SSL* connection, const unsigned char** chosen, unsigned char* size, const unsigned char* offered,
                     unsigned offered_size, void* /*data*/) {
-    static constexpr unsigned char kOurs[] = "\2h2\10http/1.1";
-    if (SSL_get_app_data(connection) == nullptr) return SSL_TLSEXT_ERR_NOACK;
-    const int found = SSL_select_next_proto(const_cast<unsigned char**>(chosen), size, kOurs, sizeof kOurs - 1, offered,
-                                            offered_size);
+    const auto* ours = static_cast<const char*>(SSL_get_app_data(connection));
+    if (ours == nullptr) return SSL_TLSEXT_ERR_NOACK;
+    const int found =
+        SSL_select_next_proto(const_cast<unsigned char**>(chosen), size, reinterpret_cast<const unsigned char*>(ours),
+                              static_cast<unsigned>(std::string_view(ours).size()), offered, offered_size);
     return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
 }
 
@@ -309,10 +310,11 @@ int Certificates::on_client_hello(SSL* connection, void* self) {
     return fault == nullptr ? 1 : 0;
 }
 
-TlsConnection Certificates::accept(int socket, bool offers_http) const {
+TlsConnection Certificates::accept(int socket, Alpn highest) const {
     TlsConnection out(SSL_new(context_.get()));
     if (!out || SSL_set_fd(out.get(), socket) != 1) return nullptr;
-    if (offers_http) SSL_set_app_data(out.get(), out.get());  // any pointer will do for choose_protocol()
+    const char* protocols = highest == Alpn::http2 ? "\2h2\10http/1.1" : "\10http/1.1";
+    if (highest != Alpn::none) SSL_set_app_data(out.get(), const_cast<char*>(protocols));  // for choose_protocol()
     SSL_set_accept_state(out.get());
     return out;
 }

@@ -51,9 +51,10 @@ public:
     Certificates(const model::TlsSettings& settings, std::vector<CertificateText> texts, const Certificates* former);
     Certificates(const Certificates&) = delete;
     Certificates& operator=(const Certificates&) = delete;
-    // The caller still owns the socket. This object must live until the handshake is done. Without
-    // `offers_http` the handshake chooses no protocol (ALPN), because only the server knows which ones it speaks.
-    [[nodiscard]] TlsConnection accept(int socket, bool offers_http = true) const;
+    // The caller still owns the socket. This object must live until the handshake is done. With
+    // Alpn::none the handshake chooses no protocol, because only the server knows which ones it speaks.
+    enum class Alpn : std::uint8_t { none, http1, http2 };
+    [[nodiscard]] TlsConnection accept(int socket, Alpn highest = Alpn::http2) const;
     // It changes with `client_ca`. A session from before such a change must not be resumed.
     [[nodiscard]] std::uint64_t policy() const { return policy_; }
 

@@ -58,7 +58,7 @@ void Worker::poll() {
     auto& balancer = *balancer_;
     std::array<epoll_event, 1024> events;
     const auto wait = std::chrono::ceil<std::chrono::milliseconds>(next_second_ - now_).count();
-    const bool awaits_others = balancer.has_queue() || !undialled_.empty() || !yielding_.empty();
+    const bool awaits_others = balancer.has_queue() || !undialled_.empty() || !yielding_.empty() || !limited_.empty();
     const std::int64_t longest = balancer.ready_count() != 0 ? 0
                                  : awaits_others             ? 1
                                  : balancer.has_moves()      ? Balancer::kMoveInterval.count()
@@ -72,7 +72,7 @@ void Worker::poll() {
     if (!yielding_.empty()) share_.on_yielded(now_ - last_turn);
     balancer.set_time(now_);
     balancer.apply_deadlines();
-    resume_yielding();
+    if (!yielding_.empty()) resume_yielding();
     for (const auto& event : std::span(events).first(static_cast<std::size_t>(std::max(count, 0)))) {
         auto* source = static_cast<Source*>(event.data.ptr);
         if (source == nullptr) {
@@ -89,6 +89,8 @@ void Worker::poll() {
     // Each connection wakes a few others. The limit lets a fast transfer delay no new event.
     for (auto steps = 4 * balancer.ready_count() + 16; steps != 0 && balancer.ready_count() != 0; --steps)
         serve(*balancer.next_ready());
+    if (!limited_.empty()) resume_limited();
+    if (balancer.has_logins()) check_passwords();
     balancer.apply_moves();
     balancer.serve_queue();
     if (balancer.wants_files() && send_report(wire::WantFiles{})) balancer.on_files_requested();
@@ -96,6 +98,11 @@ void Worker::poll() {
     log_records();
     if (now_ >= next_second_) on_second(now_);
     publish_load();
+}
+
+void Worker::check_passwords() {
+    if (const auto result = passwords_.take_result()) balancer_->on_password(*result);
+    if (const auto* check = balancer_->next_password()) passwords_.start(*check);
 }
 
 void Worker::on_second(Time now) {

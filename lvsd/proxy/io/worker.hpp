@@ -24,6 +24,7 @@
 #include "lvsd/proxy/io/address_watch.hpp"
 #include "lvsd/proxy/io/log_writer.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
+#include "lvsd/proxy/io/password_thread.hpp"
 #include "lvsd/proxy/io/server_tls.hpp"
 #include "lvsd/proxy/io/tickets.hpp"
 #include "lvsd/proxy/late_binding.hpp"
@@ -61,6 +62,7 @@ private:
     [[nodiscard]] Result<void> watch(Source& source, std::uint32_t events);
     void unwatch(Source& source);
     void poll();
+    void check_passwords();
     void on_second(Time now);
     template <class T>
     T& add_source(std::unique_ptr<T> source);
@@ -92,6 +94,8 @@ private:
     void add_client(Listener& listener, Fd fd, const Endpoint& from);
     void publish_load();
     void resume_yielding();
+    void wait_for_place(Listener& listener);
+    void resume_limited();
     void pause(Listener& listener);
     void dial(ServerConnection& server);
     [[nodiscard]] Fd take_transparent_socket(bool is_v6);  // without a descriptor if lvsd must send more first
@@ -123,6 +127,7 @@ private:
     bool is_draining_ = false;  // lvsd has gone
     std::optional<Error> error_;
     wire::Reassembler reassembler_;
+    PasswordThread passwords_;
     Tickets tickets_;
     ServerTlsContexts server_tls_;
     std::vector<Fd> sockets_;                                     // descriptors received with the current command
@@ -131,6 +136,7 @@ private:
     std::vector<std::unique_ptr<Source>> released_;
     std::vector<Listener*> paused_;       // until the next second
     std::vector<Listener*> yielding_;     // left to the other workers for a moment
+    std::vector<Listener*> limited_;      // their services are at `max_connections`
     std::vector<Connection*> undialled_;  // servers that wait for a socket
     std::vector<wire::Counted> unreported_;
     Source* bind_socket_ = nullptr;  // the netlink socket of late binding

@@ -49,6 +49,7 @@ void Worker::stop_listening(Service& service) {
     for (auto* listener : std::exchange(service.listeners, {})) {
         std::erase(paused_, listener);
         std::erase(yielding_, listener);
+        std::erase(limited_, listener);
         unwatch(*listener);  // other processes have the same socket, so close() alone would leave it in the epoll set
         release(*listener);
     }
@@ -60,6 +61,7 @@ void Worker::handle(wire::Put& command) {
     balancer_->set_service_count(services_.size());
     if (command.tls) service->take(*command.tls);
     update_service(*service, command);
+    balancer_->publish_clients(*service);
     std::erase_if(late_, [&service](const auto& entry) { return entry.second == service.get(); });
     for (const auto& address : command.late)
         late_[address] = service.get();

@@ -71,11 +71,13 @@ void Worker::accept(Listener& listener) {
     }
     for (int left = is_shared ? kSharedAcceptsPerTurn : kAcceptsPerTurn;
          left != 0 && balancer_->has_room_for_client(service); --left) {
+        if (!balancer_->reserve_client(service)) return wait_for_place(listener);
         sockaddr_storage from{};
         socklen_t size = sizeof from;
         Fd fd(accept4(listener.fd.get(), reinterpret_cast<sockaddr*>(&from), &size, SOCK_NONBLOCK | SOCK_CLOEXEC));
         if (!fd) {
             if (is_shortage(errno)) pause(listener);
+            balancer_->publish_clients(service);
             return;
         }
         add_client(listener, std::move(fd), endpoint_of(from));
@@ -101,7 +103,11 @@ void Worker::add_client(Listener& listener, Fd fd, const Endpoint& from) {
     if (!socket.owes_header && !balancer_->admit(client)) return;
     socket.certificates = service.certificates;
     client.tls_policy = service.tls_policy;
-    if (socket.certificates) socket.begin_tls(socket.certificates->accept(socket.fd.get(), !client.is_tcp()));
+    if (socket.certificates) {
+        using Alpn = Certificates::Alpn;
+        const auto version = client.config->settings.speaks_http2 ? Alpn::http2 : Alpn::http1;
+        socket.begin_tls(socket.certificates->accept(socket.fd.get(), client.is_tcp() ? Alpn::none : version));
+    }
     if (socket.tls) tickets_.attach(socket.tls.get(), service.name, socket.certificates->policy());
     // A service that has connected to itself would do so for ever.
     const bool is_loop = client.is_tcp() && is_wildcard && is_server_of(*client.config, client.local);
@@ -122,6 +128,28 @@ void Worker::resume_yielding() {
             yielding_.push_back(listener);
         else if (!watch(*listener, kAccept))
             pause(*listener);
+    }
+}
+
+void Worker::wait_for_place(Listener& listener) {
+    unwatch(listener);
+    limited_.push_back(&listener);
+    if (now_ - listener.last_limited > std::chrono::seconds(1)) listener.crowded = now_;
+}
+
+// Other workers do not signal that a client has left, so this runs every millisecond while clients wait.
+void Worker::resume_limited() {
+    for (auto* listener : std::exchange(limited_, {})) {
+        auto& service = *listener->service;
+        const bool is_wanted = waiting_clients(listener->fd.get()) != 0;
+        listener->last_limited = is_wanted ? now_ : Time{};
+        if (is_wanted && now_ - listener->crowded >= service.config->settings.queue_timeout) service.overloaded = now_;
+        if (is_wanted && !balancer_->reserve_client(service)) {
+            limited_.push_back(listener);
+            continue;
+        }
+        balancer_->publish_clients(service);
+        if (!watch(*listener, kAccept)) pause(*listener);
     }
 }
 

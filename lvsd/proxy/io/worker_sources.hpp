@@ -48,6 +48,7 @@ struct Worker::Listener : Source {
         : Source(Kind::listener, std::move(socket)), service(std::move(of)), address(local_end_of(fd.get())) {}
     std::shared_ptr<Service> service;
     Endpoint address;
+    Time crowded{}, last_limited{};  // between these times, `max_connections` has let clients wait
 };
 
 struct Worker::Socket : Source {

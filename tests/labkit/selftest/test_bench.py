@@ -35,6 +35,7 @@ SHORT = {
     "soak": {"LVSD_SOAK_SECONDS": "60"},
     "sync": {"LVSD_BENCH_SCALE": "20"},
     "tcp_proxy": {"LVSD_BENCH_SCALE": "10"},
+    "compression": {"LVSD_BENCH_SCALE": "12"},
     "tls_sessions": {},
     "verdicts": {},
     "vrrp": {"LVSD_BENCH_ROUNDS": "1"},

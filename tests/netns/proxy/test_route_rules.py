@@ -95,7 +95,7 @@ def test_no_spelling_of_a_denied_path_reaches_nginx_apache_or_node(site, step):
         answers = {path: site.ask(path, name) for path in paths}
         assert {answers[path].status for path in direct} == {400, 403}
         assert [path for path in paths if "top secret" in answers[path].text] == []
-        assert site.ask("//public/./%61%20b", name).text == "open"
+        assert site.ask("/public//./%61%20b", name).text == "open"
 
 
 def test_trace_explains_the_route_of_a_request(site):

@@ -27,6 +27,7 @@ ROUTER = {"interface": "eth0", "vrid": 51, "addresses": ["192.0.2.10/24"]}
 # Valid values of secret keys, where the marker alone is none. The kernel would show the arguments of a program that runs.
 FORMS = {"path": "/@?token=@", "header": "X-@: @", "query": "@=@", "redirect": "https://example.org/@", "rewrite": "/@/",
          "error_pages": "503: @", "proxy": "http://@.example.org:3128",
+         "basic_auth_users": "@:$6$@$" + 86 * "x", **dict.fromkeys(["replace_headers", "replace_response_headers"], "X-Key ~ @ => @"),
          **dict.fromkeys(["headers", "set_headers", "add_headers", "set_response_headers", "add_response_headers"], "X-Key: @")}
 PROGRAMS = {"command", "script", "notify", "dns_hook"}
 

@@ -101,6 +101,8 @@ void add_routes(model::VirtualService& service, Random& random) {
     if (service.servers.size() > 1 && random.chance(50)) {  // a route with only a backup server
         service.servers.back().tier = 1;
         add_api_route(service);
+    } else if (service.servers.size() > 1) {
+        add_special_routes(service);
     }
 }
 

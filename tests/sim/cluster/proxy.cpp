@@ -137,7 +137,8 @@ Proxy::Outcome Proxy::request(const Endpoint& address, const std::string& path) 
     auto& client = balancer_->accept(found->second, from, address, address, false);
     balancer_->on_open(client, false);
     balancer_->on_received(client, "GET " + path + " HTTP/1.1\r\nHost: a\r\n\r\n");
-    Outcome out{.is_accepted = true, .server = serve_connections()};
+    Outcome out{.is_accepted = true, .response = std::string(client.output().rest())};
+    out.server = serve_connections();
     out.is_queued = balancer_->has_queue();
     while (!balancer_->connections().empty()) {  // the client comes first
         balancer_->on_failed(*balancer_->connections().front(), "reset", true);
@@ -163,6 +164,8 @@ void World::check_listeners(Host& host) {
 
 // At rest, a request reaches only a server that the status calls usable in its pool, and it reaches one if there is one.
 void World::check_request(Host& host, const state::Service& service, const state::HttpRoute* route) {
+    if (route != nullptr && (route->monitor != 0 || route->access.needs_password))
+        return check_own_response(host, service, *route);
     const auto path = route == nullptr || route->path.empty() ? std::string("/") : route->path;
     const auto usable = usable_servers(service, route);
     const auto outcome = host.daemon->worker().request(service.addresses.back(), path);

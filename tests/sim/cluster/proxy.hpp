@@ -19,6 +19,8 @@ namespace lvs::sim {
 class World;
 struct Host;
 
+void add_special_routes(model::VirtualService& service);  // routes.cpp
+
 class Proxy final : public director::ProxyDrivers {
 public:
     Proxy(World& world, Host& host) : world_(world), host_(host) {}
@@ -37,6 +39,7 @@ public:
         bool is_accepted = false;  // the worker has the listening socket
         bool is_queued = false;
         std::optional<Endpoint> server{};  // it has got the request
+        std::string response{};            // from lvsd-proxy itself
     };
     // A new client sends one request, and leaves.
     [[nodiscard]] Outcome request(const Endpoint& address, const std::string& path);

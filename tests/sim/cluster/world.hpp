@@ -453,6 +453,7 @@ public:
     void check_listeners(Host& host);
     void check_requests(Host& host, const state::Snapshot& status);
     void check_request(Host& host, const state::Service& service, const state::HttpRoute* route);
+    void check_own_response(Host& host, const state::Service& service, const state::HttpRoute& route);  // routes.cpp
 
     // moves.cpp
     void check_drained(Host& host, const Router& router);

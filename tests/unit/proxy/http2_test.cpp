@@ -153,7 +153,7 @@ TEST_F(Http2Proxy, AWaitingUploadStallsNoOther) {
 TEST_F(Http2Proxy, TooManyStreamsAreNotOpened) {
     for (std::uint32_t id = 1; id < 400; id += 2)
         send(client_, post(id, kEnd));
-    EXPECT_EQ(servers.size(), http::Http2Codec::kMaxStreams);
+    EXPECT_EQ(servers.size(), http::Http2Codec::kDefaultStreams);
 }
 
 TEST_F(Http2Proxy, CancelledStreamsReachNoServerAndTooManyEndTheConnection) {
@@ -163,6 +163,16 @@ TEST_F(Http2Proxy, CancelledStreamsReachNoServerAndTooManyEndTheConnection) {
     }
     EXPECT_NE(client_.ending, Connection::Ending::none);
     EXPECT_TRUE(servers.empty());
+}
+
+TEST_F(Http2Proxy, ExpiredDeadlinesDoNotEndTheConnection) {
+    for (std::uint32_t id = 1; id < 3000; id += 2) {
+        send(client_, post(id, kEnd));
+        balancer.set_time(now += std::chrono::milliseconds(50));
+        send(client_, frame(kReset, 0, id, number(8)));
+    }
+    EXPECT_EQ(got(kGoAway), "");
+    EXPECT_EQ(servers.size(), 1500U);
 }
 
 TEST_F(Http2Proxy, OnlyAPostThatTheServerLeftUnreadIsRefused) {

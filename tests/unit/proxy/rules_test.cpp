@@ -58,8 +58,26 @@ struct Site : Rig {
     Endpoint server;
 };
 
-TEST(Paths, reach_the_server_as_they_were_matched) {
-    Site site(std::vector<TestRoute>(1));
+TEST(Paths, reach_the_server_as_written_unless_their_readings_take_different_routes) {
+    Site site({{}, {.match = {.paths = {"/admin/"}}}});
+    for (const auto* path : {"/b/a//b", "/b/./a", "//key", "/fit/https://a.net/a", "/f/a%2F..%2Fb", "/100%",
+                             "/100%%20off", "/a%2Eb", "/admin/a//b?%00"})
+        EXPECT_EQ(site.target_for(path), path);
+    for (const auto& [written, sent] : std::map<std::string, std::string>{{"//admin/", "/admin/"},
+                                                                          {"/admin/../a", "/a"},
+                                                                          {"/%61dmin/%2e%2e/a", "/a"},
+                                                                          {"//a/admin/", "/a/admin/"},
+                                                                          {"/a//../admin/", "/admin/"},
+                                                                          {"/a%2F..%2Fadmin/", "400"},
+                                                                          {"/%%36%31dmin/", "400"},
+                                                                          {"/%u0061dmin/", "400"},
+                                                                          {"/a%00", "400"}})
+        EXPECT_EQ(site.target_for(written), sent) << written;
+}
+
+TEST(Paths, are_normalised_before_a_rewrite) {
+    const TestRoute route{.path = {.rewrite = "${path}"}};
+    Site site({route});
     for (const auto& [written, normal] :
          std::map<std::string, std::string>{{"//a//b/", "/a/b/"},
                                             {"/%61%7e/%2D", "/a~/-"},
@@ -68,8 +86,8 @@ TEST(Paths, reach_the_server_as_they_were_matched) {
                                             {"/a%2Fb/%2f%20", "/a%2Fb/%2f%20"},
                                             {"/a/.git/..b?x=//../%zz", "/a/.git/..b?x=//../%zz"},
                                             {"/a;v=1/b", "/a;v=1/b"},
-                                            {"/%zz", "400"},
-                                            {"/a%", "400"},
+                                            {"/%zz", "/%zz"},
+                                            {"/a%", "/a%"},
                                             {"/%00", "400"},
                                             {"/a%2F..%2Fb", "400"},
                                             {"/a/..;/b", "400"},
@@ -78,7 +96,7 @@ TEST(Paths, reach_the_server_as_they_were_matched) {
         EXPECT_EQ(site.target_for(written), normal) << written;
     model::ProxySettings settings;
     settings.merges_slashes = false;
-    EXPECT_EQ(Site({{}}, settings).target_for("//a//b/./"), "/a//b/");
+    EXPECT_EQ(Site({route}, settings).target_for("//a//b/./"), "/a//b/");
 }
 
 TEST(Paths, stay_as_they_are_when_normalised_again) {
@@ -126,6 +144,115 @@ TEST(Actions, strip_and_rewrite_the_path_and_keep_the_query) {
                                                                                {"/u/7/x?a=b", "/user/x?id=7&a=b"},
                                                                                {"/z", "/a.org/z"}})
         EXPECT_EQ(site.target_for(written), rewritten) << written;
+}
+
+TEST(Headers, of_the_route_are_on_own_errors_unless_they_describe_the_content) {
+    model::ProxySettings settings;
+    settings.rules.response.set = {"A: ${header:Origin}", "Cache-Control: max-age=99", "Content-Type: image/png"};
+    settings.maintenance_page = "soon";
+    Site site({{.match = {.paths = {"/a"}},
+                .action = model::ToPool{.sticky_cookie = "s"},
+                .rules = {.rate_limit = {"1/1m"}}}},
+              settings);
+    site.refuses = true;
+    for (const auto& [path, status] : {std::pair("/a", 503), {"/a", 429}, {"/b", 404}}) {
+        EXPECT_EQ(site.get(path, "Origin: o\r\n"), status);
+        EXPECT_THAT(site.got, testing::HasSubstr("\r\nA: o\r\n"));
+        EXPECT_THAT(site.got, testing::Not(testing::ContainsRegex("max-age|png|Cookie")));
+    }
+}
+
+TEST(Headers, take_values_from_others_and_are_replaced) {
+    TestRoute route;
+    route.rules.request = {.set = {"A: ${header:B}", "C: ${header_last:b}", "D: ${header:None}", "Host: ${header:H}"},
+                           .remove = {"B"},
+                           .replace = {"E ~ ^a(.) => ${1}${1}", "Host ~ ^(.*):81 => ${1}"}};
+    route.rules.response = {.set = {"F: ${response_header:Server} ${header:B}"}, .replace = {"server ~ s => t"}};
+    Site site({route});
+    EXPECT_EQ(site.get("/", "B: 1\r\nB: 2, 3\r\nD: forged\r\nE: ab\r\nE: c\r\nH: no host\r\n"), 200);
+    for (const auto* lines : {"\nA: 1, 2, 3\r\nC: 3\r", "\nE: bb\r\nE: c\r", "\nHost: A.org\r"})
+        EXPECT_THAT(site.seen, testing::HasSubstr(lines));
+    EXPECT_THAT(site.seen, testing::Not(testing::ContainsRegex("forged|B:")));
+    EXPECT_THAT(site.got, testing::HasSubstr("Server: t\r\nF: s 1, 2, 3\r"));
+}
+
+TEST(Retries, come_each_second_and_end_with_their_number_or_their_client) {
+    Site site({{.settings = {.retries = 2}}});
+    const auto wait = [&site](Duration time) {
+        site.pass(time);
+        site.balancer.serve_queue();
+        site.run();
+    };
+    const std::string post = "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\nab";
+    site.refuses = true;
+    auto &client = site.connect(), &gone = site.connect();
+    site.send(client, post);
+    site.send(gone, post);
+    site.reset(gone);
+    wait(999ms);
+    EXPECT_EQ(site.servers.size(), 2U);
+    wait(1ms);
+    wait(1s);
+    EXPECT_EQ(site.servers.size(), 4U);
+    EXPECT_THAT(client.take(), testing::StartsWith("HTTP/1.1 503"));
+    site.send(client, post);
+    site.refuses = false;
+    wait(1s);
+    EXPECT_THAT(site.servers.back()->take(), testing::EndsWith("\r\n\r\nab"));
+    site.close(*site.servers.back());
+    EXPECT_THAT(client.take(), testing::StartsWith("HTTP/1.1 502")) << "the server may have read it";
+    EXPECT_FALSE(site.balancer.has_queue());
+}
+
+TEST(Passwords, are_checked_in_turns_and_once_and_delay_nobody_else) {
+    TestRoute guarded{.match = {.paths = {"/in/"}}};
+    guarded.rules.basic_auth.users = {"a:$6$" + std::string(30, 'x')};
+    Site site({{}, guarded});
+    const std::string right = "Authorization: Basic YTpi\r\n", wrong = "Authorization: Basic YTpj\r\n",
+                      unknown = "Authorization: Basic eDpi\r\n";
+    const auto ask = [&site](const std::string& field, std::uint32_t from) {
+        auto& client = site.connect(IpAddress::from_v4(from));
+        site.send(client, "GET /in/ HTTP/1.1\r\nHost: a\r\n" + field + "\r\n");
+        return &client;
+    };
+    const auto hash_two = [&site] {
+        for (int i = 0; i < 2; ++i)
+            site.balancer.on_password(site.balancer.next_password()->password == "b");
+        site.run();
+    };
+    const std::array guesses{ask(wrong, 1), ask(wrong, 1), ask(wrong, 1), ask(wrong, 1)};
+    ask(right, 2);
+    ask(right, 2);
+    site.reset(*guesses[2]);
+    EXPECT_TRUE(site.servers.empty());
+    hash_two();
+    EXPECT_EQ(site.servers.size(), 2U);
+    EXPECT_EQ(site.get("/"), 200);
+    EXPECT_EQ(site.get("/in/", right), 200);
+    EXPECT_EQ(site.get("/in/", right + wrong), 401);
+    EXPECT_EQ(site.get("/in%2Fx"), 401);
+    auto* stranger = ask(unknown, 3);
+    hash_two();
+    for (auto* each : {guesses[0], guesses[1], stranger})
+        EXPECT_THAT(each->take(), testing::StartsWith("HTTP/1.1 401"));
+    site.pass(5s);
+    EXPECT_THAT(guesses[3]->take(), testing::StartsWith("HTTP/1.1 503"));
+    EXPECT_FALSE(site.balancer.has_queue());
+}
+
+TEST(Compression, ends_at_its_limit_of_memory_and_gives_the_memory_back) {
+    Site site({{.settings = {.compression = {.is_on = true}}}});
+    auto& used = site.service->config->compressor_memory;
+    for (const auto before : {std::size_t{0}, Compressor::kMaxMemory}) {
+        used = before;
+        auto& client = site.connect();
+        site.send(client, "GET / HTTP/1.1\r\nHost: a\r\nAccept-Encoding: gzip\r\n\r\n");
+        site.send(*site.servers.back(), "HTTP/1.1 200 OK\r\nContent-Type: text/css\r\nContent-Length: 999\r\n\r\nab");
+        EXPECT_EQ(client.take().contains("gzip"), before == 0);
+        site.close(*site.servers.back());
+        EXPECT_FALSE(client.take().ends_with("0\r\n\r\n")) << "the client must see that the body is cut";
+        EXPECT_EQ(used, before);
+    }
 }
 
 TEST(Actions, answer_without_a_server) {

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// HTTP basic authentication (RFC 7617). Pure: it names the hashes to compute, and io/password_thread.hpp computes them.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "lvsd/model/proxy_values.hpp"
+#include "lvsd/proxy/http/message.hpp"
+
+namespace lvs::proxy {
+
+// `basic_auth`, parsed.
+struct Realm {
+    std::string challenge;  // the value of WWW-Authenticate
+    model::Users users;
+};
+[[nodiscard]] std::shared_ptr<const Realm> realm_of(const model::BasicAuth& auth);  // null: it is not given
+
+// The question whether a password has a hash.
+struct PasswordCheck {
+    std::string password, hash;
+    bool is_decoy = false;  // the user is unknown. The check fails, but takes as long as that of a known one
+    friend bool operator==(const PasswordCheck&, const PasswordCheck&) = default;
+};
+// Absent: the request has no credentials that could be right.
+[[nodiscard]] std::optional<PasswordCheck> password_check(const Realm& realm, const http::Fields& fields);
+
+// Its time does not show where the texts differ.
+[[nodiscard]] bool is_same_secret(std::string_view given, std::string_view secret);
+
+// The checks that have passed. A removed user or a new password has no hash in here, so nothing needs to expire.
+class KnownPasswords {
+public:
+    [[nodiscard]] bool contains(const PasswordCheck& check) const;
+    void add(const PasswordCheck& check);
+
+private:
+    static constexpr std::size_t kMaxSize = 20'000;
+    std::map<std::string, std::string> by_hash_;
+};
+
+}  // namespace lvs::proxy

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Compresses one response with gzip, and corrects the headers that depend on its coding. Pure.
+//
+// A compressed response is another representation (RFC 9110 8.8.3.3). So its ETag is weak, and it offers no ranges.
+// A range is always one of the server's own bytes.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "lvsd/model/proxy.hpp"
+#include "lvsd/proxy/http/message.hpp"
+
+struct z_stream_s;
+
+namespace lvs::proxy {
+
+class Compressor {
+public:
+    static constexpr std::size_t kMaxMemory = std::size_t{128} << 20U;  // beyond it, responses stay as they are
+
+    // It may remove Range from the request. `memory` counts the bytes of all compressors of a service. It outlives
+    // this object, and so does `settings`.
+    Compressor(const model::Compression& settings, http::Head& request, std::size_t& memory);
+    ~Compressor();
+    Compressor(const Compressor&) = delete;
+    Compressor& operator=(const Compressor&) = delete;
+
+    // Changes the final head. True: the body must go through the following functions.
+    [[nodiscard]] bool begin(http::Head& response);
+    void write(std::string_view bytes);
+    [[nodiscard]] std::string flush();  // with these bytes, the client can read all that was written
+    [[nodiscard]] std::string finish();
+
+private:
+    [[nodiscard]] bool open(std::uint64_t window);
+    void run(std::string_view bytes, int mode);
+
+    const model::Compression& settings_;
+    std::size_t& memory_;
+    std::size_t own_memory_ = 0;
+    bool accepts_gzip_, is_head_;
+    std::string cached_tags_;  // If-None-Match
+    std::unique_ptr<z_stream_s> zlib_;
+    std::string output_;
+    bool has_unflushed_ = false;
+};
+
+}  // namespace lvs::proxy
