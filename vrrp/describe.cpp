@@ -34,8 +34,10 @@ std::string describe_refusal(const Event& event, const model::VirtualRouter& rou
             return fmt::format("{} speaks CARP with the same id; choose another vrid",
                                event.address ? to_string(*event.address) : "the sender");
         case Discard::ttl:
-            return fmt::format("the adverts came through a router; if that is right, set `min_ttl` of the peer in {}",
-                               here);
+            return fmt::format(
+                "the adverts came through a router, or by IPv6 from keepalived; if that is right, set `min_ttl` of the "
+                "peer in {}",
+                here);
         default:
             return "";
     }

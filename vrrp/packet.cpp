@@ -93,8 +93,10 @@ std::expected<Advert, Discard> parse(const IpHeader& ip_header, Bytes message) {
     advert.family = ip_header.source.family();
     const std::size_t size = message_size(advert.version, advert.family, message[3]);
     if (message.size() < size) return std::unexpected(Discard::truncated);
+    // keepalived 2.4 appends a signature. Its checksum covers that with IPv6, but not with IPv4.
+    if (!checksum_good(ip_header, message.first(size), advert) && !checksum_good(ip_header, message, advert))
+        return std::unexpected(Discard::checksum);
     message = message.first(size);
-    if (!checksum_good(ip_header, message, advert)) return std::unexpected(Discard::checksum);
 
     advert.vrid = *Vrid::make(message[1]);
     advert.priority = message[2];

@@ -90,6 +90,17 @@ TEST(Rfc9568_5_2_8, TheChecksumOfIpv6IncludesThePseudoHeader) {
     EXPECT_EQ(refusal(kIpv6, other), Discard::checksum);
 }
 
+TEST(SignedAdvert, TheChecksumMayCoverTheTrailer) {
+    auto advert = kIpv6;
+    advert.resize(advert.size() + 28);
+    advert.back() = 1;
+    EXPECT_TRUE(parse(kEnvelope6, advert).has_value());
+    advert[7] = 0x57 - 28 - 1;  // the length in the pseudo-header, and the last byte
+    EXPECT_TRUE(parse(kEnvelope6, advert).has_value());
+    advert.back() = 2;
+    EXPECT_EQ(refusal(advert, kEnvelope6), Discard::checksum);
+}
+
 TEST(Rfc3768_5_3, AVersion2AdvertIsReadAndWritten) {
     const auto advert = parse(kEnvelope4, kV2);
     ASSERT_TRUE(advert.has_value()) << to_string(advert.error());
