@@ -35,6 +35,10 @@ endfunction()
 
 configure_file(lvsd.service lvsd.service @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/lvsd.service DESTINATION ${LVSD_SYSTEM_LIB}/systemd/system)
+cmake_path(APPEND CMAKE_INSTALL_PREFIX ${LVSD_LIBEXECDIR} lvsd-runner OUTPUT_VARIABLE LVSD_RUNNER)
+configure_file(lvsd-scripts@.service lvsd-scripts@.service @ONLY)
+install(FILES lvsd-scripts.socket ${CMAKE_CURRENT_BINARY_DIR}/lvsd-scripts@.service
+    DESTINATION ${LVSD_SYSTEM_LIB}/systemd/system)
 install(FILES lvsd.sysusers DESTINATION ${LVSD_USR_LIB}/sysusers.d RENAME lvsd.conf)
 install(FILES lvsd.tmpfiles DESTINATION ${LVSD_USR_LIB}/tmpfiles.d RENAME lvsd.conf)
 install(FILES lvsd.modules DESTINATION ${LVSD_USR_LIB}/modules-load.d RENAME lvsd.conf)

@@ -396,6 +396,7 @@ void WorkerClient::run_command(std::uint32_t number, Slot& slot) {
     if (!runner_ || std::exchange(slot.has_command, true)) return;
     auto command = slot.plan->command(slot.spec.target);
     command.timeout = slot.spec.timeout;
+    command.is_sandboxed = has_script_sandbox_;
     auto done = [self = std::weak_ptr(self_), this, number, since = slot.since](const runner::CommandEnd& end) {
         if (self.expired() || number >= slots_.size()) return;
         auto* known = slots_[number].get();

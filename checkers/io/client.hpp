@@ -82,6 +82,7 @@ public:
     // The runner runs the commands and watches the files of checks. Without it, such checks stay unchecked. The runner
     // must outlive this object, or be replaced by nullptr before it is destroyed.
     void use_runner(runner::Runner* runner);
+    void set_script_sandbox(bool is_on) { has_script_sandbox_ = is_on; }  // for the next commands
     // Call it before the first configure(). Checks that are configured before forget_former() start with the health
     // that `memory` has now. `memory` must outlive this object.
     void use_memory(Results& memory);
@@ -152,6 +153,7 @@ private:
     bool is_started_ = false;
     bool needs_sql_ = false;
     runner::Runner* runner_ = nullptr;
+    bool has_script_sandbox_ = true;
     Results* memory_ = nullptr;
     std::unordered_map<std::uint64_t, SavedResult> former_;  // by identity
     std::shared_ptr<WorkerClient*> self_;                    // the runner's callbacks hold it weakly

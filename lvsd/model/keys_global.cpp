@@ -110,6 +110,12 @@ constexpr std::array kGlobal{
                                                            .max = 1'000'000,
                                                            .doc = "The maximum number of such packets in one burst.",
                                                            .example = "500"})),
+    member<&Global::script_sandbox>(
+        {.key = "script_sandbox",
+         .doc = "With `false`, the programs of routers, services, trackers, checks and [notify] run as under "
+                "keepalived: outside the sandbox of the systemd unit, and with the environment of the service. Their "
+                "background jobs go on. See LIMITS OF PROGRAMS.",
+         .example = "false"}),
     member<&Global::track_self_check>(
         {.key = "track_self_check",
          .doc = "Whether another director takes over while this one cannot balance traffic: IPVS is missing or refuses "
@@ -182,7 +188,8 @@ constexpr std::array kNotify{
     member<&Notify::timeout>({.key = "timeout",
                               .min = 100 * kMs,
                               .max = 3600 * kSecond,
-                              .doc = "lvsd kills a program that runs longer than this, and everything it started.",
+                              .doc = "lvsd kills a program that runs longer than this, and everything it started. "
+                                     "With `script_sandbox = false` it only reports such a program.",
                               .example = R"("30s")"}),
 };
 

@@ -229,6 +229,7 @@ struct Global {
     std::uint32_t check_mark = 0x1000000;   // the first firewall mark of checks through services
     std::uint8_t max_removed_percent = 50;  // a reload that removes a larger share of the servers must be forced
     bool track_self_check = true;           // a director that cannot balance leaves the addresses to one that can
+    bool script_sandbox = true;             // false: the operator's programs run as under keepalived
     bool expire_nodest_conn = true;         // lvsd keeps the IPVS sysctl at this value
     bool expire_quiescent_template = true;  // lvsd keeps the IPVS sysctl at this value
     Duration restart_lease = std::chrono::seconds(10);  // how long the kernel's state waits for the next lvsd

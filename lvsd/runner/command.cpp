@@ -53,7 +53,8 @@ std::string to_string(const CommandEnd& end) {
         case CommandEnd::How::signalled:
             return fmt::format("was killed by signal {} ({})", end.number, strsignal(end.number));
         case CommandEnd::How::timed_out:
-            return "was killed after " + in_words(end.took);
+            return (end.number == CommandEnd::kLeftRunning ? "still ran after " : "was killed after ") +
+                   in_words(end.took);
         case CommandEnd::How::not_started:
             return "could not be started: " + std::generic_category().message(end.number);
         case CommandEnd::How::lost:

@@ -18,6 +18,10 @@ struct Command {
     std::string user{};
     Duration timeout = std::chrono::seconds(10);  // then the whole process group is killed
     std::uint16_t max_output = 0;  // bytes of its standard output that are kept, if more than CommandEnd::kMaxTail
+    // False: it runs outside the sandbox of the service, also gets the daemon's environment, and its background jobs go on.
+    bool is_sandboxed = true;
+    // True: neither its timeout nor the end of the runner kills it. The next command of its key waits at most a second.
+    bool is_detached = false;
     friend bool operator==(const Command&, const Command&) = default;
 };
 [[nodiscard]] Result<void> validate(const Command& command);
@@ -26,10 +30,11 @@ struct CommandEnd {
     enum class How : std::uint8_t {
         exited,       // number: the exit status
         signalled,    // number: the signal
-        timed_out,    // killed at its deadline
+        timed_out,    // killed at its deadline, unless the number is kLeftRunning
         not_started,  // number: an errno
         lost,         // the runner process died; the program's result is not known
     };
+    static constexpr int kLeftRunning = 1;
     // Bytes kept of each output. A longer output keeps its first line, cut to half of this size, and then its end.
     static constexpr std::size_t kMaxTail = 1024;
     // Stands wherever bytes are missing. Never parse a line that has it.

@@ -16,7 +16,7 @@
 
 namespace lvs::runner::wire {
 
-inline constexpr std::uint32_t kVersion = 2;
+inline constexpr std::uint32_t kVersion = 3;
 inline constexpr std::size_t kMaxPath = 4096;
 
 struct Start {

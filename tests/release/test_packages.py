@@ -78,6 +78,7 @@ CONTENTS = {
         "usr/libexec/lvsd/lvsd-acme", "usr/libexec/lvsd/lvsd-acme-preload.so", "usr/libexec/lvsd/mail-notify",
         "usr/libexec/lvsd/lvsd-witness", "usr/libexec/lvsd/lvsd-backup",
         "usr/bin/lvsd-import", "usr/share/man/man1/lvsd-import.1.gz",
+        "(usr/)?lib/systemd/system/lvsd-scripts.socket", "(usr/)?lib/systemd/system/lvsd-scripts@.service",
         "(usr/)?lib/systemd/system/lvsd.service", "usr/lib/sysusers.d/lvsd.conf", "usr/lib/tmpfiles.d/lvsd.conf",
         "usr/lib/modules-load.d/lvsd.conf", "usr/lib/systemd/catalog/lvsd.catalog",
         r"usr/share/dbus-1/system.d/org\.linuxvirtualserver\.Lvsd1\.conf",

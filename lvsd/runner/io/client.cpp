@@ -7,6 +7,8 @@ namespace lvs::runner {
 
 namespace {
 
+constexpr Duration kDetachedPatience = std::chrono::seconds(1);
+
 CommandEnd not_started(int error_number) {
     return {.how = CommandEnd::How::not_started, .number = error_number};
 }
@@ -28,6 +30,7 @@ Runner::Runner(asio::io_context& io, Options options, std::function<void(bool, c
       self_(std::make_shared<Runner*>(this)),
       process_(io,
                {.path = options_.program,
+                .arguments = options_.is_outside ? std::vector<std::string>{"--outside"} : std::vector<std::string>(),
                 .name = "runner",
                 .silence = options_.silence,
                 .grace = std::chrono::milliseconds(500)},
@@ -49,7 +52,17 @@ void Runner::end_later(Done done, CommandEnd end) {
     });
 }
 
+Runner& Runner::outside() {
+    if (outside_) return *outside_;
+    auto options = options_;
+    options.is_outside = true;
+    options.silence = std::chrono::minutes(1);  // the supervisor cannot see whether that process lacks processor time
+    outside_ = std::make_unique<Runner>(io_, std::move(options), on_process_);
+    return *outside_;
+}
+
 void Runner::run(std::string_view key, Command command, Done done) {
+    if (!command.is_sandboxed && !options_.is_outside) return outside().run(key, std::move(command), std::move(done));
     if (!validate(command)) return end_later(std::move(done), not_started(EINVAL));
     if (waiting_ >= options_.max_waiting) return end_later(std::move(done), not_started(ENOBUFS));
     auto line = lines_.find(key);
@@ -81,11 +94,33 @@ void Runner::pump() {
         line.is_running = true;
         const auto job = next_job_++;
         running_.emplace(job, Running{key, std::move(task.done)});
+        if (task.command.is_detached) release_line_later(job);
         process_.send(wire::encode(wire::Start{job, std::move(task.command)}));
     }
 }
 
+// Lets the next command of the key start.
+void Runner::release_line(Running& running) {
+    if (!running.done) return;  // it was cancelled, and the key may have a new Line
+    const auto line = lines_.find(running.key);
+    if (!std::exchange(running.blocks_line, false) || line == lines_.end()) return;
+    line->second.is_running = false;
+    queue_turn(line->first, line->second);
+    if (line->second.tasks.empty()) lines_.erase(line);
+}
+
+void Runner::release_line_later(std::uint32_t job) {
+    auto& timer = running_.at(job).patience;
+    timer = std::make_unique<asio::steady_timer>(io_, kDetachedPatience);
+    timer->async_wait([self = std::weak_ptr(self_), this, job](error_code error) {
+        if (error || self.expired() || !running_.contains(job)) return;
+        release_line(running_.at(job));
+        pump();
+    });
+}
+
 void Runner::cancel(std::string_view key) {
+    if (outside_) outside_->cancel(key);
     const auto found = lines_.find(key);
     if (found == lines_.end()) return;
     waiting_ -= found->second.tasks.size();
@@ -113,6 +148,7 @@ void Runner::unwatch(WatchId id) {
 }
 
 void Runner::stop() {
+    if (outside_) outside_->stop();
     process_.stop();
     lines_.clear();
     turns_.clear();
@@ -140,16 +176,10 @@ Result<void> Runner::on_message(std::span<const std::uint8_t> bytes) {
 void Runner::on_ended(std::uint32_t job, const CommandEnd& end) {
     const auto found = running_.find(job);
     if (found == running_.end()) return;
-    const auto running = std::move(found->second);
+    auto running = std::move(found->second);
     running_.erase(found);
-    if (running.done) {  // otherwise it was cancelled, and the key may have a new Line
-        if (const auto line = lines_.find(running.key); line != lines_.end()) {
-            line->second.is_running = false;
-            queue_turn(line->first, line->second);
-            if (line->second.tasks.empty()) lines_.erase(line);
-        }
-        running.done(end);
-    }
+    release_line(running);
+    if (running.done) running.done(end);
     pump();
 }
 
@@ -164,14 +194,10 @@ void Runner::on_ready() {
 // Running programs are lost. Waiting ones run in the replacement process. If the process did not even start, the
 // waiting ones end as well, so that their callers know.
 void Runner::on_lost(const std::string& reason) {
-    const auto running = std::exchange(running_, {});
-    for (const auto& [job, task] : running) {
+    auto running = std::exchange(running_, {});
+    for (auto& [job, task] : running) {
         if (!task.done) continue;
-        if (const auto line = lines_.find(task.key); line != lines_.end()) {
-            line->second.is_running = false;
-            queue_turn(line->first, line->second);
-            if (line->second.tasks.empty()) lines_.erase(line);
-        }
+        release_line(task);
         end_later(task.done, {.how = CommandEnd::How::lost});
     }
     if (!std::exchange(was_ready_, false)) {

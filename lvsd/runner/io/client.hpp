@@ -18,6 +18,8 @@
 //     one is tried again.
 //   - The runner process starts with the first command or file. If it dies, its programs die with it and end as
 //     `lost`. Its replacement runs the waiting commands and watches the files again.
+//   - Command::is_sandboxed and is_detached make exceptions. Commands outside the sandbox have a second process
+//     (outside.hpp), with its own queues and limits.
 //   - At most Options::max_waiting commands wait; beyond that a command ends as not_started (ENOBUFS) at once.
 //
 //   watch(path, changed)      `changed` gets the file's content soon, and again whenever the file is written
@@ -49,6 +51,7 @@ public:
         std::size_t max_running = 64;
         std::size_t max_waiting = 10'000;
         Duration silence = std::chrono::seconds(5);
+        bool is_outside = false;  // this is the runner for commands outside the sandbox
     };
     using Done = std::function<void(const CommandEnd&)>;
     using Changed = std::function<void(const WatchedFile&)>;
@@ -71,8 +74,8 @@ public:
     // Kills everything, now.
     void stop();
 
-    [[nodiscard]] std::size_t running() const { return running_.size(); }
-    [[nodiscard]] std::size_t waiting() const { return waiting_; }
+    [[nodiscard]] std::size_t running() const { return running_.size() + (outside_ ? outside_->running() : 0); }
+    [[nodiscard]] std::size_t waiting() const { return waiting_ + (outside_ ? outside_->waiting() : 0); }
     [[nodiscard]] std::optional<pid_t> pid() const { return process_.pid(); }
 
 private:
@@ -88,6 +91,8 @@ private:
     struct Running {
         std::string key;
         Done done;
+        bool blocks_line = true;
+        std::unique_ptr<asio::steady_timer> patience{};  // for a detached command
     };
     struct Watched {
         std::string path;
@@ -97,6 +102,9 @@ private:
     void start_process();
     void queue_turn(const std::string& key, Line& line);
     void pump();
+    [[nodiscard]] Runner& outside();
+    void release_line(Running& running);
+    void release_line_later(std::uint32_t job);
     [[nodiscard]] Result<void> on_message(std::span<const std::uint8_t> bytes);
     void on_ended(std::uint32_t job, const CommandEnd& end);
     void on_ready();
@@ -117,6 +125,7 @@ private:
     bool was_ready_ = false;         // the current runner process has been ready
     std::shared_ptr<Runner*> self_;  // handlers in flight hold it weakly
     Supervisor process_;
+    std::unique_ptr<Runner> outside_;  // made when first needed
 };
 
 }  // namespace lvs::runner

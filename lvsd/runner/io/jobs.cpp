@@ -14,7 +14,9 @@
 #include <array>
 #include <cerrno>
 #include <csignal>
+#include <cstdlib>
 
+#include "lvsd/runner/io/outside.hpp"
 #include "lvsd/runtime/clock.hpp"
 #include "lvsd/runtime/exec_words.hpp"
 
@@ -90,21 +92,27 @@ bool prepare(const Command& command, const ChildFiles& files, pid_t runner) {
         limit.rlim_cur = kUsualFiles;
         static_cast<void>(setrlimit(RLIMIT_NOFILE, &limit));
     }
-    umask(022);
+    umask(command.is_sandboxed ? 022 : 077);  // under keepalived, the files of a script are private
     // PR_SET_PDEATHSIG comes after the change of user, which resets it.
     return sigprocmask(SIG_SETMASK, &none, nullptr) == 0 && dup2(files.input, 0) == 0 && dup2(files.output, 1) == 1 &&
            dup2(files.errors, 2) == 2 && chdir("/") == 0 && become(command.user) &&
-           prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == runner &&
+           (command.is_detached || (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == runner)) &&
            close_range(3, ~0U, CLOSE_RANGE_CLOEXEC) == 0;
+}
+
+void set_environment(const Command& command) {
+    if (command.is_sandboxed) clearenv();
+    setenv("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", 0);
+    for (const auto& word : command.environment)
+        set_variable(word);
 }
 
 [[noreturn]] void be_child(const Command& command, const ChildFiles& files, pid_t runner) {
     setsid();
     if (prepare(command, files, runner)) {
-        std::vector<std::string> environment{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"};
-        environment.insert(environment.end(), command.environment.begin(), command.environment.end());
+        set_environment(command);
         const auto argv = exec_words(command.argv);
-        execve(argv[0], argv.data(), exec_words(environment).data());
+        execve(argv[0], argv.data(), environ);
     }
     const int error = errno;
     static_cast<void>(!write(files.exec_error, &error, sizeof error));
@@ -133,6 +141,20 @@ void read_tail(Descriptor& pipe, std::string& tail, std::size_t max = 0) {
     }
 }
 
+// A background job would get SIGPIPE. So a process reads the pipe until the last writer ends, also after the runner.
+void discard_rest(Descriptor& pipe) {
+    if (!pipe.is_open()) return;
+    const Fd input(pipe.release());  // also from epoll, which would go on reporting it while the child has it
+    if (fork() != 0) return;
+    setsid();
+    prctl(PR_SET_NAME, "lvsd-discard");
+    if (dup2(input.get(), 0) != 0 || close_range(1, ~0U, 0) != 0 || fcntl(0, F_SETFL, 0) != 0) _exit(1);
+    std::array<char, 4096> buffer;
+    while (read(0, buffer.data(), buffer.size()) > 0) {
+    }
+    _exit(0);
+}
+
 }  // namespace
 
 struct Jobs::Job {
@@ -147,8 +169,9 @@ struct Jobs::Job {
     Descriptor process;  // pidfd
     Time started{};
     Time deadline{};
-    bool is_killed = false;    // at its deadline
-    bool is_reported = false;  // the result is sent; the process still has to be reaped
+    bool is_sandboxed = true, is_detached = false;  // as in Command
+    bool is_killed = false;                         // at its deadline
+    bool is_reported = false;                       // the result is sent; the process still has to be reaped
     CommandEnd end{};
 };
 
@@ -156,6 +179,11 @@ Jobs::Jobs(asio::io_context& loop, Ended ended) : loop_(loop), ended_(std::move(
 
 Jobs::~Jobs() {
     for (const auto& [pid, job] : jobs_) {
+        if (job->is_detached) {
+            discard_rest(job->output);
+            discard_rest(job->errors);
+            continue;
+        }
         ::kill(-pid, SIGKILL);
         ::kill(pid, SIGKILL);
     }
@@ -167,6 +195,8 @@ void Jobs::start(std::uint32_t id, const Command& command, Time now) {
     job->started = now;
     job->deadline = now + command.timeout;
     job->max_output = command.max_output;
+    job->is_sandboxed = command.is_sandboxed;
+    job->is_detached = command.is_detached;
     if (const auto launched = launch(*job, command); !launched) {
         const int error = launched.error().code.value();
         if (job->pid > 0) {  // it runs, but cannot be watched
@@ -237,10 +267,14 @@ void Jobs::reap(Time now) {
         const auto found = jobs_.find(info.si_pid);
         if (found != jobs_.end()) {
             // The pid is also the id of the process group. It cannot be reused before the process is reaped.
-            ::kill(-info.si_pid, SIGKILL);
+            if (found->second->is_sandboxed) ::kill(-info.si_pid, SIGKILL);
             auto job = std::move(found->second);
             jobs_.erase(found);
             read_outputs(*job);
+            if (!job->is_sandboxed) {
+                discard_rest(job->output);
+                discard_rest(job->errors);
+            }
             const bool exited = info.si_code == CLD_EXITED;
             report(*job, exited ? CommandEnd::How::exited : CommandEnd::How::signalled, info.si_status, now);
         }
@@ -269,7 +303,9 @@ void Jobs::on_pause(Time begin, Time end) {
 void Jobs::on_deadlines(Time now) {
     for (const auto& [pid, job] : jobs_) {
         if (now < job->deadline || job->is_reported) continue;
-        if (!job->is_killed) {
+        if (job->is_detached) {
+            report(*job, CommandEnd::How::timed_out, CommandEnd::kLeftRunning, now);
+        } else if (!job->is_killed) {
             job->is_killed = true;
             job->deadline = now + kUnkillable;
             ::kill(-pid, SIGKILL);

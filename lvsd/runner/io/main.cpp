@@ -4,7 +4,8 @@
 // lvsd starts it with the link as file descriptor 3; it is of no use by itself. When the link closes, it kills its
 // programs and exits.
 //
-//   lvsd-runner --parent PID
+//   lvsd-runner --parent PID [--outside]
+//   lvsd-runner --accept                     see outside.hpp
 #include <fcntl.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -14,9 +15,11 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <deque>
 
 #include "lvsd/runner/io/jobs.hpp"
+#include "lvsd/runner/io/outside.hpp"
 #include "lvsd/runtime/clock.hpp"
 #include "lvsd/runtime/fd_link.hpp"
 
@@ -148,19 +151,31 @@ bool is_link(int fd) {
     return getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &size) == 0 && type == SOCK_SEQPACKET;
 }
 
+Result<void> serve(bool accepts, bool is_outside) {
+    const char* socket = std::getenv(kSocketVariable);
+    if (is_outside && socket != nullptr) return pass_link(kLink, socket);
+    if (accepts) {
+        if (auto accepted = accept_link(kLink); !accepted) return accepted;
+    }
+    remove_daemon_variables();
+    // Orphaned processes of programs become children of this process, which reaps them.
+    static_cast<void>(prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0));
+    fcntl(kLink, F_SETFD, FD_CLOEXEC);
+    return Process().run();
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
-    if (argc != 3 || std::string_view(argv[1]) != "--parent" || !is_link(kLink)) {
+    const bool accepts = argc == 2 && std::string_view(argv[1]) == "--accept";
+    const bool is_outside = argc == 4 && std::string_view(argv[3]) == "--outside";
+    const bool has_parent = (argc == 3 || is_outside) && std::string_view(argv[1]) == "--parent";
+    if (!accepts && !(has_parent && is_link(kLink))) {
         std::fprintf(stderr, "lvsd-runner is started by lvsd, see lvsd(8)\n");
         return 2;
     }
     std::signal(SIGPIPE, SIG_IGN);
-    // Orphaned processes of programs become children of this process, which reaps them.
-    static_cast<void>(prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0));
-    fcntl(kLink, F_SETFD, FD_CLOEXEC);
-    Process process;
-    if (const auto ran = process.run(); !ran) {
+    if (const auto ran = serve(accepts, is_outside); !ran) {
         std::fprintf(stderr, "lvsd-runner: %s\n", lvs::to_string(ran.error()).c_str());
         return 1;
     }

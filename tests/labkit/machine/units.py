@@ -23,7 +23,7 @@ class Unit:
         self.file = Path(f"/etc/{self.name}/lvsd.toml")
         self.file.parent.mkdir(exist_ok=True)
         shutil.rmtree(f"/var/lib/{self.name}", ignore_errors=True)
-        text = re.sub(r"(/etc/|/run/|Directory=)lvsd\b", rf"\1{self.name}", Path("/usr/lib/systemd/system/lvsd.service").read_text())
+        text = re.sub(r"(/etc/|/run/|Directory=)lvsd\b(?!-)", rf"\1{self.name}", Path("/usr/lib/systemd/system/lvsd.service").read_text())
         text = re.sub(r"(?m)^(ExecStart|ExecStopPost)=.*", rf"\g<0> --socket /run/{self.name}/lvsd.sock --state-dir /var/lib/{self.name}", text)
         text = re.sub(r"(?m)^ExecStart=.*", rf"\g<0> --name {node.name}", text)
         text = text.replace("[Service]", f"StartLimitIntervalSec=0\n[Service]\nNetworkNamespacePath=/run/netns/{node.namespace}\n"

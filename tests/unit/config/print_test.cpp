@@ -18,6 +18,7 @@ check_mark = 16777216
 max_removed_percent = 50
 garp_rate = 200000
 garp_burst = 2000
+script_sandbox = true
 track_self_check = true
 expire_nodest_conn = true
 expire_quiescent_template = true

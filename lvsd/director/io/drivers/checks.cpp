@@ -48,6 +48,7 @@ void Checks::reconcile_checks(const std::vector<engine::CheckWanted>& checks, co
     }
     names_.configure(checks);
     workers_.set_user(global.checker_user);
+    workers_.set_script_sandbox(global.script_sandbox);
     workers_.set_workers(global.checker_workers);
     if (!status_.is_started() && !specs.empty()) {
         status_.on_start(wall_now());
@@ -77,6 +78,7 @@ void Checks::reconcile_trials(const std::vector<engine::CheckWanted>& trials, co
     std::vector<checkers::CheckSpec> specs;
     std::ranges::transform(trials, std::back_inserter(specs), check_spec);
     trials_->use_runner(&runner_);
+    trials_->set_script_sandbox(global.script_sandbox);
     trials_->start();
     trials_->configure(specs);
 }

@@ -57,7 +57,8 @@ NotifyPlan::NotifyPlan(const model::Config& config, std::string user)
     : events_(config.notify.events.begin(), config.notify.events.end()),
       everything_(config.notify.command),
       user_(std::move(user)),
-      timeout_(config.notify.timeout) {
+      timeout_(config.notify.timeout),
+      is_sandboxed_(config.global.script_sandbox) {
     for (const auto& router : config.routers)
         if (!router.notify.empty()) routers_[router.name] = router.notify;
     for (const auto& service : config.services)
@@ -80,7 +81,12 @@ std::vector<runner::Command> NotifyPlan::commands_for(const Event& event) const 
     std::vector<runner::Command> out;
     if (!events_.contains(event.name())) return out;
     const auto add = [&](const Argv& argv) {
-        out.push_back({.argv = argv, .environment = notify_environment(event), .user = user_, .timeout = timeout_});
+        out.push_back({.argv = argv,
+                       .environment = notify_environment(event),
+                       .user = user_,
+                       .timeout = timeout_,
+                       .is_sandboxed = is_sandboxed_,
+                       .is_detached = !is_sandboxed_});
     };
     if (const auto* own = own_command(event)) add(*own);
     if (!everything_.empty()) add(everything_);

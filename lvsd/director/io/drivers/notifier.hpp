@@ -47,6 +47,7 @@ private:
     std::map<std::string, Argv, std::less<>> routers_, services_;
     std::string user_;
     Duration timeout_{};
+    bool is_sandboxed_ = true;
 };
 
 // The environment that describes an event, as "NAME=value". lvsd.toml(5) lists the names.

@@ -52,6 +52,7 @@ Result<void> Routers::reconcile(const DesiredRouters& desired, const Results& re
     members_.clear();  // a new router has none
     script_failures_.clear();
     script_user_ = config.global.checker_user;
+    has_script_sandbox_ = config.global.script_sandbox;
     if (!trackers_) make_trackers();
     set_results(desired, results);
     trackers_->configure(config.trackers);
@@ -129,6 +130,7 @@ void Routers::run_script(const model::Tracker& tracker, TrackerSources::Done don
     if (!runner_) runner_ = std::make_unique<runner::Runner>(loop_, runner::Runner::Options{.program = runner_path_});
     const auto& user = tracker.user.empty() ? script_user_ : tracker.user;
     runner::Command command{.argv = tracker.script, .user = or_nobody(user), .timeout = tracker.timeout};
+    command.is_sandboxed = has_script_sandbox_;
     runner_->run("tracker/" + tracker.name, std::move(command),
                  [this, name = tracker.name, done = std::move(done)](const runner::CommandEnd& end) {
                      if (end.is_own_fault()) {

@@ -72,6 +72,7 @@ private:
     std::optional<TrackerSources> trackers_;
     std::unique_ptr<runner::Runner> runner_;  // made for the first script of a tracker
     std::string script_user_;
+    bool has_script_sandbox_ = true;
     std::map<std::string, std::string> script_failures_;  // by tracker
     std::optional<model::Grants> grants_;
     std::vector<model::AdvertMember> members_;  // as the VRRP service has got them
