@@ -67,7 +67,7 @@ struct Event {
     Family family = Family::ipv4;
     State from = State::initialize, to = State::initialize;  // state
     Reason reason = Reason::started;
-    std::uint8_t priority = 0;        // state: the effective one
+    std::uint8_t priority = 0;        // state, waiting: the effective one
     Waiting waiting = Waiting::none;  // waiting: none = it runs again
     Problem problem = Problem::none;
     int error = 0;  // problem: errno

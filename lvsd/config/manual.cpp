@@ -76,6 +76,12 @@ The reason, and a message for people. The reason can contain the response of a s
 For a virtual router: the configured priority, and ipv4 or ipv6. LVSD_EFFECTIVE_PRIORITY is the priority with the
 weights of its trackers, when its state changes.
 .TP
+.B LVSD_TRANSITION
+Set only when keepalived would call a program: MASTER, BACKUP, FAULT or STOP for a router, and UP or DOWN for the servers
+and the quorum of a service that has
+.BR notify .
+A restart that changes nothing has no transition. The fault of one router counts for its whole sync group.
+.TP
 .BR LVSD_SERVICE ", " LVSD_SERVER ", ..."
 More details of the event.
 .PP
@@ -83,7 +89,8 @@ A program that was written for keepalived expects the arguments TYPE, NAME, STAT
 .I /usr/libexec/lvsd/keepalived\-notify
 in front of it, and set
 .B user
-of [notify] to "root".
+of [notify] to "root". It may also need
+.BR "script_sandbox = false" .
 .PP
 Programs for the same object run one after the other, in the order of the events. Programs for different objects run at
 the same time. Standard input is empty, and output is discarded. lvsd logs an exit status other than 0. At most 1024
@@ -139,14 +146,25 @@ The configuration.
 constexpr std::string_view kSandbox = R"(.SH "LIMITS OF PROGRAMS"
 Programs for events and the scripts of checks and trackers run in the sandbox of the systemd unit:
 .IP \(bu 2
-They can write only to /tmp and /var/tmp, which are private to the service. /home and /root are empty.
+/etc, /usr and /var are read-only. /tmp and /var/tmp are private to the service. /home and /root are empty.
+.IP \(bu
+Even root cannot mount file systems, or read the private files of other users.
+.IP \(bu
+They get no variables of the service, and their background jobs end with them.
 .IP \(bu
 The setuid and setgid bits have no effect, so sudo does not work, nor does a sendmail that has a queue. See MAIL.
 .IP \(bu
 Memory cannot be made executable, so programs with a just-in-time compiler (Node.js, Java) do not start.
 .PP
+.B script_sandbox = false
+in [global] lifts all these limits, except for the
+.B dns_hook
+of [acme]. The programs then run in the unit lvsd\-scripts@.service, still as their configured
+user. They get the variables of lvsd.service, /etc/default/keepalived and /etc/sysconfig/keepalived. lvsd never kills a notify
+program there, and the next one waits for it at most a second. Background jobs outlive lvsd.
+.PP
 .B systemctl edit lvsd
-changes these limits, and
+changes single limits of the sandbox, and
 .B systemctl restart lvsd
 applies the change. The folder in this example must exist and belong to the user of the programs:
 .PP

@@ -190,6 +190,7 @@ void Director::derive(Time now, const Observed& observed) {
     if (desired().phase == Phase::reading) return;
     table_.record(observed);
     config_.record();
+    routers_.record_transitions();
     handoff_.set(&Handoff::proxies, observed.proxies);
     handoff_.update(now, out_.effects());
 }

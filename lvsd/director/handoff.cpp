@@ -191,6 +191,7 @@ private:
         if (has("sysctl") && get("sysctl").contains('/')) return false;
         if (has("sysctl")) out_.sysctls.emplace(get("sysctl"), get("was"));
         if (has("proxy")) out_.proxies.push_back({get<std::uint32_t>("proxy"), get<std::uint64_t>("started")});
+        if (has("notified")) out_.notified.emplace(get("notified"), get("transition"));
         out_.is_forced |= has("forced");
         out_.filters_clients |= has("client_filter");
         const bool is_srv = has("srv_name");
@@ -287,6 +288,8 @@ std::string print_handoff(const Handoff& handoff, const Machine& machine) {
         add_line(out, {{"sysctl", name}, {"was", value}});
     for (const auto& [pid, started] : handoff.proxies)
         add_line(out, {{"proxy", pid}, {"started", started}});
+    for (const auto& [object, transition] : handoff.notified)
+        add_line(out, {{"notified", object}, {"transition", transition}});
     if (handoff.is_forced) add_line(out, {{"forced", true}});
     if (handoff.filters_clients) add_line(out, {{"client_filter", true}});
     for (const auto& [key, records] : handoff.hosts)
@@ -326,6 +329,7 @@ Recovered parse_handoff(std::string_view text, const Machine& machine) {
         handoff.sync_daemons.clear();
         handoff.sysctls.clear();
         handoff.proxies.clear();
+        handoff.notified.clear();
     }
     out.is_stored = out.damage.empty();
     return out;

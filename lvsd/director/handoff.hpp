@@ -11,6 +11,7 @@
 // that it does not know. The first and the last line have the version, the serial number and the boot.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -53,6 +54,7 @@ struct Handoff {
     ipvs::SyncDaemons sync_daemons;
     ipvs::SysctlValues sysctls;    // the values that lvsd found, and restores when it stops
     std::vector<Process> proxies;  // lvsd-proxy processes; those of a former lvsd finish their connections
+    std::map<std::string, std::string> notified;  // Transitions::notified()
 
     bool is_forced = false;        // by lvsctl takeover --force
     bool filters_clients = false;  // nftables may have the table for `allow` and `deny`

@@ -10,6 +10,7 @@ namespace lvs::director {
 // A server that was down may have missed the gratuitous ARP of a failover, and would send its responses to the backup.
 void Output::emit_changes() {
     if (changes_.empty()) return;
+    transitions_.mark(changes_);
     std::set<IpAddress> returned;
     for (const auto& change : changes_)
         if (const auto* server = std::get_if<engine::ServerChanged>(&change);

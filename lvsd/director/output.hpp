@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "lvsd/director/part.hpp"
+#include "lvsd/director/status/transitions.hpp"
 
 namespace lvs::director {
 
@@ -20,6 +21,7 @@ public:
 
     [[nodiscard]] engine::Changes& changes() { return changes_; }  // for the engine; they come before the next effect
     [[nodiscard]] Effects& effects();
+    [[nodiscard]] Transitions& transitions() { return transitions_; }
     void add(Effect effect) { effects().push_back(std::move(effect)); }
     void emit(Time now, events::Event event) { add(Emit{std::move(event), now}); }
     void emit(Time now, std::vector<events::Event> events);
@@ -43,6 +45,7 @@ private:
     Desired desired_;
     Outbox outbox_;
     engine::Changes changes_;
+    Transitions transitions_;
     LastStep last_step_;
     LastSeen status_;
 };

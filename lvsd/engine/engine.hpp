@@ -199,6 +199,7 @@ struct ServerChanged {
     ServerState from = ServerState::starting;
     ServerState to = ServerState::starting;
     std::string reason;
+    bool is_transition = false;  // the director sets it, for notify programs
 };
 struct ServiceChanged {
     std::string service;
@@ -210,7 +211,8 @@ struct ServiceChanged {
 struct QuorumChanged {
     std::string service;
     bool held = false;
-    std::string reason;  // "weight 1, needs 2"
+    std::string reason;          // "weight 1, needs 2"
+    bool is_transition = false;  // as in ServerChanged
 };
 struct PanicChanged {  // the service starts or stops using servers that fail their checks
     std::string service;

@@ -63,9 +63,14 @@ void Instance::update(Time now, const Link* link) {
 void Instance::wait_for(Time now, Waiting waiting) {
     if (waiting == waiting_ && announced_waiting_) return;
     waiting_ = waiting;
-    announced_waiting_ = true;
-    core_.host.emit(
-        {.kind = Event::Kind::waiting, .router = core_.id, .time = now, .family = core_.family, .waiting = waiting});
+    announced_waiting_ = waiting != Waiting::fault || !awaits_trackers;
+    if (!announced_waiting_) return;
+    core_.host.emit({.kind = Event::Kind::waiting,
+                     .router = core_.id,
+                     .time = now,
+                     .family = core_.family,
+                     .priority = core_.machine.priority().value(),
+                     .waiting = waiting});
 }
 
 void Instance::begin(Time now, const Link& link, const IpAddress& source) {
@@ -175,6 +180,7 @@ void Instance::advance(Time now) {
 // On a fault, the router stops before its priority changes. On recovery, the priority changes before it starts. So it
 // sends no advert with an intermediate priority.
 void Instance::track(Time now, const Verdict& verdict, const Link* link) {
+    if (verdict == verdict_ && waiting_ == Waiting::fault) wait_for(now, waiting_);  // a first result may have come
     if (verdict == verdict_) return;
     verdict_ = verdict;
     if (verdict.fault) update(now, link);
@@ -274,6 +280,9 @@ void Instance::on(Time now, const StateChanged& effect) {
     channel_.note_state_change();
     since_ = now;
     reason_ = effect.reason;
+    int priority = core_.machine.priority().value();
+    if (effect.reason == Reason::started && pending_loss != 0 && priority != kOwner)  // as keepalived reports it
+        priority = std::clamp(core_.router.priority.value() + verdict_.adjust + pending_loss, 1, kOwner - 1);
     peers_.forget_mismatch();
     core_.host.emit({.kind = Event::Kind::state,
                      .router = core_.id,
@@ -282,7 +291,7 @@ void Instance::on(Time now, const StateChanged& effect) {
                      .from = effect.from,
                      .to = effect.to,
                      .reason = effect.reason,
-                     .priority = core_.machine.priority().value(),
+                     .priority = static_cast<std::uint8_t>(priority),
                      .other = other_});
 }
 

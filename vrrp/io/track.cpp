@@ -135,6 +135,14 @@ Verdict VrrpThread::verdict(Instance& instance) {
         if (health == Health::unknown && watched.late && instance.ran_before) continue;
         weighted_.push_back({health, weight});
     }
+    const auto has_vital = [this](Health health) {
+        return std::ranges::any_of(weighted_,
+                                   [health](const auto& each) { return each.weight == 0 && each.health == health; });
+    };
+    instance.pending_loss = 0;
+    for (const auto& each : weighted_)
+        if (each.health == Health::unknown && each.weight < 0) instance.pending_loss -= each.weight;
+    instance.awaits_trackers = has_vital(Health::unknown) && !has_vital(Health::down);
     return instance.own_verdict = evaluate(weighted_);
 }
 

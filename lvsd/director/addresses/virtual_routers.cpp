@@ -75,7 +75,7 @@ void VirtualRouters::on_event(Time now, const vrrp::Event& event) {
     const auto router = std::ranges::find(routers, event.router, &model::VirtualRouter::name);
     auto shown = event_of(event, router == routers.end() ? nullptr : &*router);
     if (router != routers.end()) shown.details.emplace_back("priority", fmt::format("{}", router->priority.value()));
-    out_.emit(event.time, std::move(shown));
+    out_.emit(event.time, out_.transitions().on_event(event, std::move(shown)));
     if (event.kind != vrrp::Event::Kind::state) return;
     replica_.redial();  // a cable may be back
     if (event.is_of_removed) return;
@@ -98,6 +98,7 @@ void VirtualRouters::on_loss(Time now, const vrrp::Event& event) {
 void VirtualRouters::on_role(Time now, const RoleRead& role) {
     if (!desired_.is_ending()) engine_.on_role(now, role.router, role.family, role.is_master, out_.changes());
     last_role_.replace(role);
+    out_.emit(now, out_.transitions().on_role(role.router, role.family, role.is_master));
 }
 
 void VirtualRouters::on_phase(Time now, Phase phase) {
@@ -105,6 +106,7 @@ void VirtualRouters::on_phase(Time now, Phase phase) {
         for (const auto& router : engine_.config().routers)
             if (handoff_->held.contains(router.name)) out_.emit(now, router_command_event(router.name, "hold"));
     } else if (phase == Phase::stopping) {
+        if (!desired_.ending.detaches) out_.emit(now, out_.transitions().on_stop());
         for (const auto& [id, router] : sending_)
             out_.add(Reply{id, refuse_for_stop()});
         sending_.clear();
@@ -208,6 +210,12 @@ void VirtualRouters::derive(const Versioned<bool>& is_stale) {
     if (!desired_.is_serving()) return;
     if (routers_.catch_up(config_.reloads() + is_stale.generation))
         desired_.routers.replace({routers_of(config, is_stale.value), handoff_->held});
+}
+
+void VirtualRouters::record_transitions() {
+    static_cast<void>(out_.effects());  // marks the engine's last changes
+    const auto& notified = out_.transitions().notified();
+    if (notified_.catch_up(notified.generation)) handoff_.set(&Handoff::notified, notified.value);
 }
 
 // The handoff has the identities of the routers only while one is held.

@@ -30,6 +30,7 @@ public:
     void update_moves(Time now, const Observed& observed, bool is_stopping);
     [[nodiscard]] bool are_all_drained() const;
     void derive(const Versioned<bool>& is_stale);  // as in ClusterAgent
+    void record_transitions();
 
     [[nodiscard]] Deadline deadline() const override { return moves_.deadline(); }
     [[nodiscard]] std::uint64_t generation() const override { return moves_.generation(); }
@@ -59,7 +60,7 @@ private:
     std::deque<Waiting> waiting_;  // in order, so that a release does not overtake a hold
     Moves::Names lost_;            // since they were master, their group has lost its role for more than a moment
     Moves moves_{engine_, out_};
-    LastSeen holds_, masters_, routers_;  // the sources of each
+    LastSeen holds_, notified_, masters_, routers_;  // the sources of each
 };
 
 }  // namespace lvs::director

@@ -25,6 +25,7 @@ RunningConfig::RunningConfig(Time now, const Start& start, engine::Engine& engin
     orders_.restore(overrides, handoff_->passed_over);
     read_added_servers();
     engine_.restore(handoff_->services, std::move(overrides), handoff_->owned);
+    if (start.has_warden) out_.transitions().restore(handoff_->notified);
     engine_.restore_choices(handoff_->choices);
     engine_.defer_choices(now, true, out_.changes());
 }
@@ -85,6 +86,7 @@ void RunningConfig::resolve(Time now, model::Config config, bool is_reload) {
     if (!engine_.overrides().empty())
         orders_.before_configure(reloads() == 0 ? handoff_->services : engine_.known_services());
     engine_.configure(now, std::move(config), out_.changes());
+    out_.transitions().configure(engine_.config());
     orders_.after_configure();
     primaries_.after_configure(now, is_reload);
     choices_.configure(engine_.config());

@@ -70,6 +70,8 @@ Event event_of(const engine::ServerChanged& change) {
     out.reason = change.reason;
     out.details = {{"service", change.service}, {"server", address}};
     if (change.is_sorry) out.details.emplace_back("sorry", "true");
+    if (change.is_transition)
+        out.details.emplace_back("transition", change.to == engine::ServerState::down ? "DOWN" : "UP");
     return out;
 }
 
@@ -91,6 +93,7 @@ Event event_of(const engine::QuorumChanged& change) {
     out.to = change.held ? "held" : "lost";
     out.reason = change.reason;
     out.details = {{"service", change.service}};
+    if (change.is_transition) out.details.emplace_back("transition", change.held ? "UP" : "DOWN");
     return out;
 }
 

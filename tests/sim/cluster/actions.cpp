@@ -118,6 +118,8 @@ void World::run(const std::vector<Action>& actions) {
     if (is_replicated) check_same_overrides();
     check_masters();
     check_no_failback();
+    for (auto& host : hosts)
+        check_transitions(host);
     check_same_choices();
     if (focus_ % 4 == 0) block_services(hosts.front());
     if (auto& host = hosts.front(); host.had_refusal()) {  // a stop must not leave a refused service

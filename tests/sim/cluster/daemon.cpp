@@ -244,6 +244,7 @@ void Daemon::set_tracker_results(const DesiredRouters&, const TrackerResults& re
 }
 
 void Daemon::read_roles() {
+    world_.resume_routers(host_);
     for (const auto& [election, router] : host_.routers)
         handle(RoleRead{router.name, Family::ipv4, router.machine.state() == vrrp::State::master});
 }
@@ -326,6 +327,7 @@ void Daemon::on_stopping() {
 
 void Daemon::carry_out(Emit& one) {
     world_.say(&host_, one.event.message);
+    world_.note_transition(host_, one.event);
 }
 
 void Daemon::carry_out(const Reply& reply) {

@@ -54,6 +54,7 @@ model::VirtualService new_service(Random& random) {
 void add_router(model::Config& config, const char* name, std::int64_t vrid) {
     auto& router = config.routers.emplace_back();
     router.name = name;
+    router.notify = {"/bin/true"};
     router.interface = "eth0";
     router.vrid = *Vrid::make(vrid);
     for (const auto number : vrid == 51 ? std::vector{0, 3} : std::vector{6})

@@ -142,6 +142,8 @@ void World::reconcile_routers(Host& host, const director::DesiredRouters& desire
         config.preempt = of->preempt;
         config.refresh_interval = {};
         const auto [entry, is_new] = host.routers.try_emplace(election, Router{of->name, vrrp::Machine(config), *of});
+        entry->second.may_be_misinformed |= entry->second.name != of->name && entry->second.start != host.starts;
+        entry->second.start = host.starts;
         entry->second.name = of->name;
         if (vrrp::needs_new_machine(entry->second.config, *of)) replace_machine(host, election, config);
         entry->second.config = *of;

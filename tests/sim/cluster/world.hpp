@@ -140,8 +140,11 @@ struct Router {
     vrrp::Machine machine;
     model::VirtualRouter config;
     std::optional<Time> timer{};
-    bool has_failed_over = false;  // by a command, and it has been neither master nor released since
-    vrrp::Situation situation{};   // as lvsd knows it
+    bool has_failed_over = false;     // by a command, and it has been neither master nor released since
+    vrrp::Situation situation{};      // as lvsd knows it
+    std::uint64_t start = 0;          // the last lvsd that has configured it
+    std::string notified{};           // the last transition
+    bool may_be_misinformed = false;  // a new lvsd had no record of its name
 };
 
 class World;
@@ -431,6 +434,11 @@ public:
     void check_failovers(Host& host);
     void check_promise();
     void check_revived(Host& host, const engine::OverrideMap& absent, const std::string& plan);
+    // transitions.cpp
+    void note_transition(Host& host, const events::Event& event);
+    void resume_routers(Host& host);
+    void check_transitions(Host& host);
+
     void check_tracker(Host& host, const std::string& name);
     void check_followed(Host& host, const ipvs::Table& desired);
 

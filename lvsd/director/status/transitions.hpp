@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Decides when keepalived would call a notify program. Such an event gets the detail `transition`, and so the program gets
+// LVSD_TRANSITION: MASTER, BACKUP, FAULT or STOP for a router; UP or DOWN for a server and for a quorum.
+//
+// No object gets the same word twice in a row, not even across a restart. The two families of a router count as one, and a
+// fault counts for the whole sync group. Only objects with a program have transitions. Pure. Owner: Output.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "lvsd/director/versioned.hpp"
+#include "lvsd/engine/engine.hpp"
+#include "lvsd/model/identity.hpp"
+#include "lvsd/state/events.hpp"
+#include "vrrp/event.hpp"
+
+namespace lvs::director {
+
+class Transitions {
+public:
+    using Events = std::vector<events::Event>;
+    // The last word for "router NAME", "quorum SERVICE" and "server SERVICE ADDRESS:PORT".
+    using Notified = std::map<std::string, std::string>;
+
+    void restore(const Notified& former) { notified_.replace(former); }  // before the first configure()
+    void configure(const model::Config& config);
+    [[nodiscard]] const Versioned<Notified>& notified() const { return notified_; }
+
+    // Returns `shown`, and then an event for each other router of the sync group that has a transition.
+    [[nodiscard]] Events on_event(const vrrp::Event& event, events::Event shown);
+    [[nodiscard]] Events on_role(const std::string& name, Family family, bool is_master);  // makes up for lost events
+    [[nodiscard]] Events on_stop();  // for routers in FAULT, which stop without an event
+    void mark(engine::Changes& changes);
+
+private:
+    enum class Standing : std::uint8_t { unknown, backup, master, fault, stopped };
+    struct Router {
+        std::map<Family, Standing> families;
+        std::vector<std::string> group;  // with itself
+        std::uint8_t priority = 0, effective_priority = 0;
+        bool has_program = false;
+        bool has_resumed = false;  // by its last event
+    };
+    void configure_routers(const model::Config& config, Notified& next);
+    [[nodiscard]] bool has(const std::string& name, Standing standing) const;
+    [[nodiscard]] std::string_view word_for(const std::string& name) const;  // empty: not known yet
+    [[nodiscard]] std::string_view advance(const std::string& name);         // empty: no transition
+    void advance_group(const std::string& name, Events& out);
+    [[nodiscard]] bool replace_word(const std::string& object, std::string_view word);
+
+    std::map<std::string, Router> routers_;
+    std::vector<model::RouterIdentity> identities_;
+    std::set<std::string> services_;  // only services with a program
+    Versioned<Notified> notified_;
+};
+
+}  // namespace lvs::director
