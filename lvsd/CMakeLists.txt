@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-lvs_library(lvs_base base/time.cpp base/error.cpp base/address.cpp base/host.cpp base/log.cpp base/path.cpp)
+lvs_library(lvs_base base/time.cpp base/error.cpp base/address.cpp base/host.cpp base/log.cpp base/path.cpp
+    base/script.cpp)
 target_link_libraries(lvs_base PUBLIC fmt::fmt)
 pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)
 lvs_library(lvs_regex base/regex.cpp)

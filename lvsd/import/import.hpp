@@ -30,6 +30,7 @@
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/schema.hpp"
+#include "lvsd/base/script.hpp"
 
 namespace lvs::import_from {
 
@@ -61,6 +62,8 @@ struct Options {
     std::function<bool(const IpAddress& address)> has_address = {};
     std::string directory = {};     // the working directory, for relative paths in haproxy.cfg
     bool replaces_haproxy = false;  // so keepalived's trackers of that process are left out
+    std::function<std::vector<std::string>(const IpAddress& address)> interfaces_with = {};
+    ReadScript read_script = [](const std::string&) { return std::optional<std::string>(); };
 };
 
 struct Remark {

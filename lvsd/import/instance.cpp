@@ -31,7 +31,8 @@ bool has_family(Instance& out, const IpAddress& address, const Statement& line) 
 }
 
 std::optional<IpAddress> instance_address(Instance& out, const Statement& line, std::size_t at) {
-    const auto address = IpAddress::parse(line.take(at));
+    const std::string word = line.take(at);
+    const auto address = IpAddress::parse(word.substr(0, word.find('/')));  // keepalived ignores a prefix length
     if (!address) out.scope.leave_out(line, "expected an address");
     return address && has_family(out, *address, line) ? address : std::nullopt;
 }
@@ -227,6 +228,13 @@ void warn_of_foreign_source(const Instance& of, const Options& host) {
                       fmt::format("this machine does not have {}: keepalived sends from it all the same, and lvsd "
                                   "waits for it; remove the source address",
                                   to_string(*source)));
+    const auto owners = source && host.interfaces_with ? host.interfaces_with(*source) : Words();
+    if (!owners.empty() && std::ranges::count(owners, of.router.interface) == 0)
+        of.scope.at("interface")
+            .warn(of.statement.place, fmt::format("the source {0} is on {1}, and lvsd waits for it on {2}; on all "
+                                                  "directors, write `interface = \"{1}\"`, and "
+                                                  "add `dev {2}` to the addresses that have no `dev`",
+                                                  to_string(*source), owners.front(), of.router.interface));
 }
 
 void settle_preemption(Instance& out) {
@@ -281,9 +289,12 @@ void settle_peers(Instance& out) {
     for (auto& peer : router.peers) {
         const std::size_t bytes = peer.address.is_v4() ? 3 : 8;
         const bool is_near = own && std::ranges::equal(own->bytes().first(bytes), peer.address.bytes().first(bytes));
-        if (is_near || !out.peers_without_ttl.contains(peer.address)) continue;
+        if ((is_near && peer.address.is_v4()) || !out.peers_without_ttl.contains(peer.address)) continue;
         peer.min_ttl = 1;
-        out.scope.at("peers").note({}, "`min_ttl`: this peer may be behind routers; leave it out if it is not");
+        out.scope.at("peers").note(
+            {}, peer.address.is_v4()
+                    ? "`min_ttl`: this peer may be behind routers; leave it out if it is not"
+                    : "`min_ttl`: keepalived sends IPv6 adverts with the hop limit of the interface, usually 64");
     }
 }
 

@@ -207,6 +207,7 @@ std::vector<Statement> import_keepalived(const SourceFile& file, const Options& 
     import_routers(statements, globals, draft);
     import_services(statements, globals, draft);
     read_mail(globals, draft);
+    lift_sandbox(draft);
     return statements;
 }
 

@@ -83,7 +83,8 @@ inline constexpr std::size_t kMaxAddresses = 4096;  // per service
 // Takes "/path argument 'another one'". env(1) finds a program without a path.
 [[nodiscard]] std::optional<Words> program_in(const Statement& statement, const Scope& scope);
 [[nodiscard]] std::string user_in(const Statement& statement, std::size_t at);  // takes "USER [GROUP]"
-// Adds a LOOK if keepalived would not run the program on this machine. An empty `user` is the global one.
+// Adds a LOOK if keepalived would not run the program on this machine, or if its text needs keepalived.
+// An empty `user` is the global one.
 void warn_if_disabled(const Words& argv, const std::string& user, Place place, const Globals& globals,
                       const Scope& scope);
 
@@ -108,6 +109,7 @@ struct NotifyName {
 // These return a shell script that runs the programs.
 [[nodiscard]] std::string router_script(const Programs& programs, const NotifyName& name, const Globals& globals);
 [[nodiscard]] std::string service_script(const Programs& programs, const Globals& globals);
+void lift_sandbox(Draft& draft);  // if the draft has a script
 void use_notify(Draft& draft, const Globals& globals, std::initializer_list<std::string_view> events);
 
 // Takes the smtp_alert of a block.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The words of keepalived 2.2 and 2.3 that have no counterpart. Each gets a remark; none is dropped silently.
+// The words of keepalived 2.2 and 2.3, and some of 2.4, that have no counterpart. Each gets a remark; none is dropped silently.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -51,7 +51,7 @@ constexpr std::array kKeywords = std::to_array<Keywords>({
      "checker_no_swap bfd_no_swap vrrp_rt_priority checker_rt_priority bfd_rt_priority vrrp_rlimit_rttime "
      "checker_rlimit_rttime bfd_rlimit_rttime vrrp_rlimit_rtime checker_rlimit_rtime bfd_rlimit_rtime "
      "vrrp_cpu_affinity checker_cpu_affinity bfd_cpu_affinity include_check tmp_config_directory config_save_dir "
-     "data_use_instance umask random_seed reload_check_config reload_file checker_log_all_failures log_unknown_vrids "
+     "data_use_instance random_seed reload_check_config reload_file checker_log_all_failures log_unknown_vrids "
      "vrrp_netlink_cmd_rcv_bufs vrrp_netlink_cmd_rcv_bufs_force vrrp_netlink_monitor_rcv_bufs "
      "vrrp_netlink_monitor_rcv_bufs_force lvs_netlink_cmd_rcv_bufs lvs_netlink_cmd_rcv_bufs_force "
      "lvs_netlink_monitor_rcv_bufs lvs_netlink_monitor_rcv_bufs_force process_monitor_rcv_bufs "
@@ -70,9 +70,12 @@ constexpr std::array kKeywords = std::to_array<Keywords>({
     {Block::globals,
      "nftables nftables_priority nftables_counters nftables_ifindex vrrp_iptables vrrp_ipsets disable_local_igmp",
      kNote, "lvsd makes no firewall rules for virtual routers"},
+    {Block::globals, "umask", kLook, "scripts get the umask 077; begin each script with the command umask"},
     {Block::globals, "dynamic_interfaces", kNote, "lvsd always waits for an interface that does not exist"},
     {Block::globals, "default_interface", kNote, "keepalived uses it only for static addresses"},
-    {Block::globals, "rs_init_notifies", kNote, "lvsd always reports the first state of a server"},
+    {Block::globals, "rs_init_notifies", kLook, "notify_up and notify_down run only when a server changes its state"},
+    {Block::globals, "vrrp_delay_after_boot", kLook,
+     "give each router this `startup_delay`; it then applies to every start"},
     {Block::globals, "nftables_ipvs nftables_ipvs_priority nftables_ipvs_start_fwmark", kLook,
      "lvsd makes a service for each address of a group, not one for a firewall mark"},
     {Block::globals, "vmac_prefix vmac_addr_prefix", kLook,
@@ -130,7 +133,7 @@ constexpr std::array kKeywords = std::to_array<Keywords>({
     {Block::instance, "track_bfd", kLook, kBfd},
     {Block::instance, "auth_hmac", kLook,
      "lvsd does not sign adverts. keepalived 2.4 discards them if it enforces signatures, and both directors become "
-     "master. First set `mode permissive` on every director that runs keepalived"},
+     "master. First set `mode receive-only` on every director that runs keepalived"},
 
     {Block::group, "notify_priority_changes", kLook, kPriorities},
     {Block::group, "notify_deleted", kLook, kNoEvent},
@@ -188,7 +191,7 @@ void drop_unknown(const Statement& statement, Block block, const Handlers& handl
 bool may_protect_in_keepalived(const Statement& statement) {
     const auto& word = statement.keyword();
     const auto is_permissive = [](const Statement& each) {
-        return each.keyword() == "mode" && each.peek() == "permissive";
+        return each.keyword() == "mode" && is_among(each.peek(), "permissive receive-only");
     };
     if (word == "auth_hmac") return std::ranges::none_of(statement.block, is_permissive);
     // A startup script often loads a firewall.

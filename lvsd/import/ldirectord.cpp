@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "lvsd/import/formats.hpp"
+#include "lvsd/import/keepalived.hpp"
 
 namespace lvs::import_from {
 namespace {
@@ -436,6 +437,7 @@ std::vector<Statement> import_ldirectord(const SourceFile& file, Draft& draft) {
     for (const auto& [key, line] : common)
         if (is_among(key, kInheritedKeys) && !line->is_taken(0))
             scope.drop(*line, false, fmt::format("no service uses {}", line->text()));
+    lift_sandbox(draft);
     draft.is_recognised =
         statements.empty() || std::ranges::any_of(statements, [](const Statement& line) { return line.is_taken(0); });
     return statements;

@@ -14,14 +14,11 @@ namespace lvs::import_from {
 namespace {
 
 struct State {
-    std::string_view pattern;  // matches $LVSD_TO.$LVSD_REASON
     std::string_view when;
-    std::string_view word;  // the third argument of the generic `notify` program
+    std::string_view word;  // $LVSD_TRANSITION, and the third argument of the generic `notify` program
 };
-constexpr std::array<State, 4> kStates{{{"master.*", "master", "MASTER"},
-                                        {"backup.*", "backup", "BACKUP"},
-                                        {"initialize.stopped", "stop", "STOP"},
-                                        {"initialize.*", "fault", "FAULT"}}};
+constexpr std::array<State, 4> kStates{
+    {{"master", "MASTER"}, {"backup", "BACKUP"}, {"stop", "STOP"}, {"fault", "FAULT"}}};
 
 // "|", "2>&1", "$(date)", "one;". A word with blanks was in quotes, for example after sh -c.
 bool is_shell_syntax(std::string_view word) {
@@ -92,6 +89,11 @@ void warn_if_disabled(const Words& argv, const std::string& user, Place place, c
     const auto& program = program_of(argv);
     const auto& runs_as = user.empty() ? globals.script_user : user;
     const auto state = state_of(argv, globals);
+    for (const auto& [kind, text] : script_faults(argv, host.read_script))
+        scope.warn(place,
+                   kind == ScriptFault::Kind::cannot_start
+                       ? text + ". It has never run: keepalived 2.2 can count that as a success, and lvsd does not"
+                       : text);
     std::string why;
     if (state == ProgramState::missing)
         why = "it does not exist on this machine or is not executable";
@@ -116,10 +118,7 @@ void add_program(Programs& programs, std::string when, const Statement& statemen
     auto argv = program_in(statement, scope);
     if (!argv) return;
     auto user = user_in(statement, 2);
-    if (state_of(*argv, globals) == ProgramState::missing)  // it runs under neither
-        scope.note(statement.place, fmt::format("this machine cannot run {}", program_of(*argv)));
-    else
-        warn_if_disabled(*argv, user, statement.place, globals, scope);
+    warn_if_disabled(*argv, user, statement.place, globals, scope);
     if (!user.empty() && user != globals.script_user && globals.script_user != "root")
         scope.warn(statement.place, fmt::format("only root can run a program as {}; set `user` of [notify]", user));
     programs.list.push_back({std::move(when), std::move(*argv), std::move(user), {}});
@@ -127,32 +126,46 @@ void add_program(Programs& programs, std::string when, const Statement& statemen
 
 std::string router_script(const Programs& programs, const NotifyName& name, const Globals& globals) {
     std::vector<std::pair<std::string, std::string>> branches;
-    for (const auto& [pattern, when, word] : kStates) {
+    for (const auto& [when, word] : kStates) {
         auto commands = commands_when(programs, when, globals);
-        const auto arguments =
-            fmt::format(" {} {} {} $LVSD_EFFECTIVE_PRIORITY", name.type, shell_word(name.name), word);
-        const bool is_reported = name.type != "GROUP" || when != "stop";
-        const auto any = is_reported ? commands_when(programs, "any", globals, arguments) : "";
+        const auto arguments = fmt::format(" {} {} {} {}", name.type, shell_word(name.name), word,
+                                           name.type == "GROUP" ? "0" : "$LVSD_EFFECTIVE_PRIORITY");
+        const auto any = commands_when(programs, "any", globals, arguments);
         if (!commands.empty() && !any.empty()) commands += "; ";
-        branches.emplace_back(pattern, commands + any);
+        branches.emplace_back(word, commands + any);
     }
-    const bool has_fault = !branches[3].second.empty();
-    if (has_fault && branches[2].second.empty()) branches[2].second = ":";  // a stop must not run notify_fault
-    return case_of("$LVSD_TO.$LVSD_REASON", branches);
+    return case_of("$LVSD_TRANSITION", branches);
 }
 
 std::string service_script(const Programs& programs, const Globals& globals) {
     std::vector<std::pair<std::string, std::string>> branches{
-        {"service-quorum.held", commands_when(programs, "quorum-up", globals)},
-        {"service-quorum.lost", commands_when(programs, "quorum-down", globals)}};
-    auto out = case_of("$LVSD_EVENT.$LVSD_TO", branches);
+        {"service-quorum.UP", commands_when(programs, "quorum-up", globals)},
+        {"service-quorum.DOWN", commands_when(programs, "quorum-down", globals)}};
+    auto out = case_of("$LVSD_EVENT.$LVSD_TRANSITION", branches);
     branches.clear();
     for (const auto& program : programs.list)
         if (program.when == "up" || program.when == "down")
-            branches.emplace_back(fmt::format("server-state.{}.{}", shell_word(program.server), program.when),
-                                  command_of(program, globals));
-    const auto servers = case_of("$LVSD_EVENT.$LVSD_SERVER.$LVSD_TO", branches);
+            branches.emplace_back(
+                fmt::format("server-state.{}.{}", shell_word(program.server), program.when == "up" ? "UP" : "DOWN"),
+                command_of(program, globals));
+    const auto servers = case_of("$LVSD_EVENT.$LVSD_SERVER.$LVSD_TRANSITION", branches);
     return out + (out.empty() || servers.empty() ? "" : "; ") + servers;
+}
+
+void lift_sandbox(Draft& draft) {
+    auto& config = draft.config;
+    bool has_scripts = std::ranges::any_of(config.trackers, [](const auto& each) { return !each.script.empty(); });
+    for (const auto& router : config.routers)
+        has_scripts |= !router.notify.empty();
+    for (const auto& service : config.services) {
+        has_scripts |= !service.notify.empty();
+        for (const auto& server : service.servers)
+            has_scripts |= std::ranges::count(server.checks, "script", &model::Check::kind) != 0;
+    }
+    if (!has_scripts) return;
+    config.global.script_sandbox = false;
+    draft.note({}, {"global", "script_sandbox"},
+               "scripts run as before: outside the sandbox, with their environment and their background jobs");
 }
 
 void use_notify(Draft& draft, const Globals& globals, std::initializer_list<std::string_view> events) {
@@ -162,7 +175,7 @@ void use_notify(Draft& draft, const Globals& globals, std::initializer_list<std:
         notify.user = globals.script_user;
         notify.timeout = std::chrono::minutes(1);
         draft.note({}, {"notify", "user"}, "as keepalived runs its scripts");
-        draft.note({}, {"notify", "timeout"}, "keepalived waits for them without a limit");
+        draft.note({}, {"notify", "timeout"}, "lvsd reports a program that runs longer");
     }
     for (const auto event : events)
         if (std::ranges::find(notify.events, event) == notify.events.end()) notify.events.emplace_back(event);

@@ -13,6 +13,7 @@
 #include <fstream>
 
 #include "lvsd/import/import.hpp"
+#include "lvsd/runtime/read_script.hpp"
 
 namespace lvs::import_from {
 namespace {
@@ -74,18 +75,25 @@ bool has_user(const std::string& name) {
     return ::getpwnam(name.c_str()) != nullptr;
 }
 
-bool has_address(const IpAddress& address) {
+std::vector<std::string> interfaces_with(const IpAddress& address) {
     ifaddrs* list = nullptr;
-    if (::getifaddrs(&list) != 0) return true;
+    if (::getifaddrs(&list) != 0) return {};
     const auto family = address.is_v4() ? AF_INET : AF_INET6;
     const auto at = address.is_v4() ? offsetof(sockaddr_in, sin_addr) : offsetof(sockaddr_in6, sin6_addr);
-    bool found = false;
-    for (const auto* each = list; each != nullptr && !found; each = each->ifa_next)
-        found = each->ifa_addr != nullptr && each->ifa_addr->sa_family == family &&
-                std::equal(address.bytes().begin(), address.bytes().end(),
-                           reinterpret_cast<const std::uint8_t*>(each->ifa_addr) + at);
+    std::vector<std::string> out;
+    for (const auto* each = list; each != nullptr; each = each->ifa_next) {
+        if (each->ifa_addr == nullptr || each->ifa_addr->sa_family != family) continue;
+        const auto* bytes = reinterpret_cast<const std::uint8_t*>(each->ifa_addr) + at;
+        const std::string label = each->ifa_name;
+        if (std::equal(address.bytes().begin(), address.bytes().end(), bytes))
+            out.push_back(label.substr(0, label.find(':')));
+    }
     ::freeifaddrs(list);
-    return found;
+    return out;
+}
+
+bool has_address(const IpAddress& address) {
+    return !interfaces_with(address).empty();
 }
 
 }  // namespace
@@ -94,8 +102,10 @@ Result<Imported> import_files(const std::vector<std::string>& paths, std::span<c
                               std::string host) {
     std::vector<std::pair<Format, SourceFile>> files;
     std::error_code ignored;
-    const Options options{std::move(host), read_matching, program_state,
-                          has_user,        has_address,   std::filesystem::current_path(ignored)};
+    Options options{std::move(host), read_matching, program_state,
+                    has_user,        has_address,   std::filesystem::current_path(ignored)};
+    options.interfaces_with = interfaces_with;
+    options.read_script = read_script;
     for (const auto& path : paths) {
         const auto text = read(path);
         if (!text) return std::unexpected(text.error());

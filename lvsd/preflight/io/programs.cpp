@@ -12,8 +12,10 @@
 #include <filesystem>
 #include <set>
 
+#include "lvsd/base/script.hpp"
 #include "lvsd/base/text.hpp"
 #include "lvsd/runtime/processes.hpp"
+#include "lvsd/runtime/read_script.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::preflight {
@@ -82,7 +84,12 @@ public:
         if (argv.empty() || argv.front().empty()) return;
         programs_.insert(argv.front());
         if (const auto failure = problem_with(argv.front(), user); !failure.empty())
-            out_.push_back({path_, 0, 0, fmt::format("{}: {}", where, failure)});
+            return out_.push_back({path_, 0, 0, fmt::format("{}: {}", where, failure)});
+        for (const auto& program : wrapped_programs(argv))
+            if (const auto failure = problem_with(program, user); !failure.empty())
+                out_.push_back({path_, 0, 0, fmt::format("{}: {}", where, failure)});
+        for (const auto& fault : script_faults(argv, read_script))
+            out_.push_back({path_, 0, 0, fmt::format("{}: {}", where, fault.text)});
     }
 
     void check_tracker(const model::Tracker& tracker, const User& user) {

@@ -146,7 +146,7 @@ def test_a_terminal_is_asked_again(tmp_path):
 
 
 @pytest.mark.parametrize("lines, look", [
-    ("mcast_src_ip 192.0.2.77", "this machine does not have 192.0.2.77"), ("mcast_src_ip 127.0.0.1", ""),
+    ("mcast_src_ip 192.0.2.77", "this machine does not have 192.0.2.77"), ("interface lo\nmcast_src_ip 127.0.0.1", ""),
     ("virtual_ipaddress_excluded {\n2001:db8::10/64\n}", "follow it some seconds later"),
     ("track_file {\nf weight 0\n}", "keepalived takes an empty file")])
 def test_a_difference_that_can_cost_an_address_needs_a_look(tmp_path, lines, look):

@@ -246,11 +246,11 @@ TEST(ImportNotify, EachStateHasItsProgram) {
     const auto& notify = config.routers.at(0).notify;
     ASSERT_EQ(notify.size(), 3U);
     EXPECT_EQ(notify[2],
-              "case $LVSD_TO.$LVSD_REASON in "
-              "master.*) /etc/x.sh 'a b'; /etc/all.sh INSTANCE VI MASTER $LVSD_EFFECTIVE_PRIORITY;; "
-              "backup.*) runuser -u nobody -- /etc/y.sh; /etc/all.sh INSTANCE VI BACKUP $LVSD_EFFECTIVE_PRIORITY;; "
-              "initialize.stopped) /etc/all.sh INSTANCE VI STOP $LVSD_EFFECTIVE_PRIORITY;; "
-              "initialize.*) /etc/z.sh; /etc/all.sh INSTANCE VI FAULT $LVSD_EFFECTIVE_PRIORITY;; esac");
+              "case $LVSD_TRANSITION in "
+              "MASTER) /etc/x.sh 'a b'; /etc/all.sh INSTANCE VI MASTER $LVSD_EFFECTIVE_PRIORITY;; "
+              "BACKUP) runuser -u nobody -- /etc/y.sh; /etc/all.sh INSTANCE VI BACKUP $LVSD_EFFECTIVE_PRIORITY;; "
+              "STOP) /etc/all.sh INSTANCE VI STOP $LVSD_EFFECTIVE_PRIORITY;; "
+              "FAULT) /etc/z.sh; /etc/all.sh INSTANCE VI FAULT $LVSD_EFFECTIVE_PRIORITY;; esac");
 }
 
 TEST(ImportGlobals, WhatHasNoCounterpart) {
@@ -287,7 +287,7 @@ TEST(ImportAccount, DifferencesNeedALook) {
              {"notify_master \"/bin/x", "a quote that does not end"},
              {"strict_mode", "keepalived drops packets for the virtual addresses"},
              {"dont_track_primary", "always needs its interface"},
-             {"auth_hmac {\nmode enforce\n}", "mode permissive"}})
+             {"auth_hmac {\nmode enforce\n}", "mode receive-only"}})
         EXPECT_THAT(complaints(import(instance(kAddress + settings))), HasSubstr(expected)) << settings;
 }
 

@@ -97,8 +97,8 @@ TEST(ImportService, NotifyPrograms) {
     const auto config =
         config_of(import(server("quorum_up \"/bin/q up\"\nreal_server 10.0.0.1 80 {\nnotify_down \"/bin/page 1\"\n}")));
     EXPECT_EQ(config.services.at(0).notify.at(2),
-              "case $LVSD_EVENT.$LVSD_TO in service-quorum.held) /bin/q up;; esac; "
-              "case $LVSD_EVENT.$LVSD_SERVER.$LVSD_TO in server-state.10.0.0.1:80.down) /bin/page 1;; esac");
+              "case $LVSD_EVENT.$LVSD_TRANSITION in service-quorum.UP) /bin/q up;; esac; "
+              "case $LVSD_EVENT.$LVSD_SERVER.$LVSD_TRANSITION in server-state.10.0.0.1:80.DOWN) /bin/page 1;; esac");
     EXPECT_EQ(config.notify.events, (std::vector<std::string>{"server-state", "service-quorum"}));
 }
 

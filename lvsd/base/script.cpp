@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/base/script.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <string_view>
+
+#include "lvsd/base/text.hpp"
+
+namespace lvs {
+namespace {
+
+constexpr std::size_t kMaxScripts = 64, kMaxScriptFaults = 16;
+constexpr std::string_view kPunctuation = " \t\r\"'`;|&<>(){},=";
+
+bool is_listed(std::string_view word, std::string_view list) {
+    return std::ranges::count(split_words(list), word) != 0;
+}
+
+std::string_view last_name(std::string_view path) {
+    return path.substr(path.rfind('/') + 1);  // npos + 1 is 0
+}
+
+// Splits a line at || and the `operators` outside quotes, and drops its comment.
+std::vector<std::string_view> split_commands(std::string_view line, std::string_view operators) {
+    std::vector<std::string_view> out;
+    std::size_t from = 0, at = 0;
+    for (char quote = 0; at < line.size(); ++at) {
+        const char c = line[at];
+        if (c == '\\' && quote != '\'') {
+            ++at;
+        } else if (quote != 0) {
+            if (c == quote) quote = 0;
+        } else if (c == '"' || c == '\'') {
+            quote = c;
+        } else if (c == '#' && (at == 0 || line[at - 1] == ' ' || line[at - 1] == '\t')) {
+            break;
+        } else if (operators.contains(c) || line.substr(at).starts_with("||")) {
+            out.push_back(line.substr(from, at - from));
+            from = at + 1;
+        }
+    }
+    out.push_back(line.substr(from, at - from));
+    return out;
+}
+
+// Returns the path of a program. A plain name is searched in the usual folders. Empty: it is missing.
+std::string locate_program(std::string_view name, const ReadScript& read) {
+    for (const auto* folder : {"", "/usr/local/sbin/", "/usr/local/bin/", "/usr/sbin/", "/usr/bin/", "/sbin/", "/bin/"})
+        if (auto path = folder + std::string(name); path.starts_with('/') && read(path)) return path;
+    return "";
+}
+
+std::string why_it_cannot_start(std::string_view text, const ReadScript& read) {
+    if (text.starts_with("\177ELF")) return "";
+    const auto line = text.substr(0, text.find('\n'));
+    const auto words = split_words(line.starts_with("#!") ? line.substr(2) : "");
+    if (words.empty()) return "it does not begin with #! and an interpreter; make #!/bin/bash its first line";
+    if (line.ends_with('\r')) return "its lines end with CR LF; convert it with dos2unix";
+    const bool uses_env = last_name(words[0]) == "env" && words.size() > 1 && !words[1].starts_with('-');
+    const bool exists =
+        uses_env ? !locate_program(words[1], read).empty() : read("/" + std::string(words[0])).has_value();
+    return exists ? "" : "its interpreter is missing; install it, or correct this line";
+}
+
+class ScriptReader {
+public:
+    explicit ScriptReader(const ReadScript& read) : read_(read) {}
+
+    // `path` is empty for the command itself.
+    void read_text(const std::string& path, std::string_view text) {
+        std::string line;
+        for (std::size_t number = 1; !text.empty(); ++number) {
+            const auto end = std::min(text.find('\n'), text.size());
+            line += text.substr(0, end);
+            text.remove_prefix(std::min(end + 1, text.size()));
+            if (line.ends_with('\\') && !text.empty()) {
+                line.pop_back();
+                continue;
+            }
+            for (const auto command : split_commands(line, ";&"))
+                read_command(path, number, command);
+            line.clear();
+        }
+    }
+
+    // Unless `is_run`, the file may also be a log or other data.
+    void read_file(const std::string& path, bool is_run) {
+        if (seen_.size() >= kMaxScripts || seen_.contains(path)) return;
+        const auto text = read_(path);
+        if (!text || text->contains('\0')) return;
+        if (!is_run && !text->starts_with("#!") && !path.ends_with(".sh") && !path.ends_with(".py")) return;
+        seen_.insert(path);
+        read_text(path, *text);
+    }
+
+    std::vector<ScriptFault> faults;
+
+private:
+    [[nodiscard]] bool means_keepalived(std::string_view word) const {
+        if (variables_.contains(word.substr(word.starts_with('$') ? 1 : 0))) return true;
+        std::string name(last_name(word));
+        std::erase_if(name,
+                      [](char c) { return c == '[' || c == ']' || c == '^' || c == '$'; });  // a pattern has these
+        if (name == "keepalived") return !word.contains('/') || word.contains("bin/") || word.contains(".d/");
+        return is_listed(name, "keepalive keepalived.service keepalived.pid vrrp.pid PPID") ||
+               name.starts_with("keepalived@");
+    }
+
+    // Empty: the command only mentions keepalived.
+    static std::string_view remedy_for(const std::vector<std::string_view>& words) {
+        const auto has = [&words](std::string_view list) {
+            return std::ranges::any_of(words, [list](auto word) { return is_listed(last_name(word), list); });
+        };
+        if (has("lvsd lvsd.service")) return "";
+        if (has("restart try-restart"))
+            return "restarts keepalived, which has no effect on lvsd; write `lvsctl failover ROUTER`";
+        if (has("start reload -HUP -SIGHUP -USR1 -USR2"))
+            return "starts or signals keepalived, which has no effect on lvsd; remove it, or use lvsctl";
+        if (has("stop --stop --now kill killall pkill killproc os.kill") && !has("-0"))
+            return "stops keepalived, which causes no failover under lvsd; write `systemctl --no-block stop lvsd`, or "
+                   "without systemd `pkill -x lvsd`";
+        if (has("pidof pgrep ps status is-active journalctl -0"))
+            return "looks for keepalived, which no longer runs; let it look for lvsd";
+        return "";
+    }
+
+    void read_command(const std::string& path, std::size_t number, std::string_view command) {
+        auto words = split_words(command, kPunctuation);
+        std::erase_if(words, [](auto word) { return is_listed(word, "then else do local export readonly"); });
+        const auto is_message = [](auto word) {
+            return is_listed(last_name(word), "echo printf print logger") || word == "log";
+        };
+        if (!command.contains("xargs") && !command.contains("sudo"))
+            words.erase(std::ranges::find_if(words, is_message), words.end());
+        if (std::ranges::any_of(words, [this](auto word) { return means_keepalived(word); })) {
+            if (command.contains(std::string(words[0]) + "=")) variables_.emplace(words[0]);
+            const auto remedy = remedy_for(words);
+            const auto subject =
+                path.empty() ? std::string("the command") : fmt::format("{}:{}: this line", path, number);
+            if (!remedy.empty() && faults.size() < kMaxScriptFaults)
+                faults.push_back({ScriptFault::Kind::needs_keepalived, fmt::format("{} {}", subject, remedy)});
+            if (!remedy.empty()) return;
+        }
+        const auto folder = path.substr(0, path.rfind('/') + 1);
+        for (std::size_t i = 0; i < words.size(); ++i) {
+            if (!words[i].contains('/') || means_keepalived(words[i])) continue;
+            const bool is_run = i > 0 && is_listed(last_name(words[i - 1]), ". source sh bash");
+            if (words[i].starts_with('/') && read_(std::string(words[i])))
+                read_file(std::string(words[i]), is_run);
+            else if (!folder.empty())  // "$HERE/other.sh"
+                read_file(folder + std::string(last_name(words[i])), is_run);
+        }
+    }
+
+    const ReadScript& read_;
+    std::set<std::string> seen_;
+    std::set<std::string, std::less<>> variables_;  // their values name keepalived
+};
+
+bool is_shell_command(const std::vector<std::string>& argv) {
+    return argv.size() > 2 && is_listed(last_name(argv[0]), "sh bash") && argv[1] == "-c";
+}
+
+}  // namespace
+
+std::vector<ScriptFault> script_faults(const std::vector<std::string>& argv, const ReadScript& read) {
+    if (argv.empty()) return {};
+    ScriptReader reader(read);
+    const auto program = argv.size() > 1 && argv[0] == "/usr/bin/env" ? locate_program(argv[1], read) : argv[0];
+    if (const auto text = read(program)) {
+        if (const auto why = why_it_cannot_start(*text, read); !why.empty())
+            reader.faults.push_back({ScriptFault::Kind::cannot_start,
+                                     fmt::format("{}:1: the script cannot start, because {}", program, why)});
+    }
+    reader.read_text("", is_shell_command(argv) ? argv[2] : fmt::format("{}", fmt::join(argv, " ")));
+    if (last_name(program) != "keepalived") reader.read_file(program, true);
+    return reader.faults;
+}
+
+std::vector<std::string> wrapped_programs(const std::vector<std::string>& argv) {
+    if (argv.size() > 1 && last_name(argv[0]) == "keepalived-notify" && argv[1].starts_with('/')) return {argv[1]};
+    if (!is_shell_command(argv)) return {};
+    std::set<std::string> out;
+    for (const auto command : split_commands(argv[2], ";&|)\n")) {
+        const auto words = split_words(command);
+        if (words.empty() || !words[0].starts_with('/') || shell_word(words[0]) != words[0]) continue;
+        if (!argv[2].contains(")" + std::string(words[0]))) out.emplace(words[0]);  // not "$(pwd)/name"
+    }
+    return {out.begin(), out.end()};
+}
+
+}  // namespace lvs

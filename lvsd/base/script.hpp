@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Reads the text of a script, and finds what fails under lvsd. It compares words and runs nothing. So it misses a
+// command that the script computes, and anything in a compiled program.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace lvs {
+
+// The beginning of a regular file. Absent: there is no such file, or it cannot be read.
+using ReadScript = std::function<std::optional<std::string>(const std::string& path)>;
+
+struct ScriptFault {
+    enum class Kind : std::uint8_t { cannot_start, needs_keepalived };
+    Kind kind = Kind::cannot_start;
+    std::string text;  // "PATH:LINE: the fault; the remedy". It quotes no command, because that can have a secret.
+};
+
+// Examines a command, its script, and the scripts that these name: at most 64 files. A missing program is no fault here.
+[[nodiscard]] std::vector<ScriptFault> script_faults(const std::vector<std::string>& argv, const ReadScript& read);
+// The absolute paths of the programs that `sh -c` or keepalived-notify starts for this command.
+[[nodiscard]] std::vector<std::string> wrapped_programs(const std::vector<std::string>& argv);
+
+}  // namespace lvs
