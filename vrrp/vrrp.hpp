@@ -615,7 +615,8 @@ private:
 [[nodiscard]] inline bool needs_new_machine(const model::VirtualRouter& before, const model::VirtualRouter& after) {
     const bool same_place = after.interface == before.interface && after.vrid == before.vrid &&
                             after.source4 == before.source4 && after.source6 == before.source6;
-    return !same_place || after.version != before.version || after.virtual_mac != before.virtual_mac;
+    const bool same_device = after.virtual_mac == before.virtual_mac && after.virtual_mac_dev == before.virtual_mac_dev;
+    return !same_place || !same_device || after.version != before.version;
 }
 
 }  // namespace lvs::vrrp

@@ -33,6 +33,7 @@ public:
         check_source(draft, "source6", draft.router.source6, Family::ipv6);
         check_version(draft);
         check_owner(draft);
+        check_device(draft);
         check_weights(draft);
         check_schedule(draft);
         check_peers(draft);
@@ -164,6 +165,19 @@ private:
                             "choose another `priority`");
     }
 
+    void check_device(const RouterDraft& draft) {
+        const auto& router = draft.router;
+        if (router.virtual_mac_dev.empty()) return;
+        const auto place = draft.fields.place_of("virtual_mac_dev");
+        if (!router.virtual_mac)
+            report_.add(place, "`virtual_mac_dev` has no effect without `virtual_mac = true`; remove it");
+        else if (has_election(router, Family::ipv4) && has_election(router, Family::ipv6))
+            report_.add(place, "`virtual_mac_dev` names one device, but IPv4 and IPv6 need one each; remove it");
+        else if (router.virtual_mac_dev == router.interface || !devices_.insert(router.virtual_mac_dev).second)
+            report_.add(place, fmt::format("the device {} is already in use; choose another name",
+                                           in_quotes(router.virtual_mac_dev)));
+    }
+
     void check_weights(const RouterDraft& draft) {
         const auto& router = draft.router;
         for (std::size_t i = 0; i < router.track.size(); ++i)
@@ -233,6 +247,7 @@ private:
     std::map<std::tuple<std::string_view, Vrid, Family>, const RouterDraft*> vrids_;
     std::map<std::pair<IpAddress, std::string_view>, const RouterDraft*> addresses_;
     std::set<std::tuple<Prefix, std::uint32_t, std::uint32_t>> routes_;
+    std::set<std::string_view> devices_;
 };
 
 // ---- names ------------------------------------------------------------------------------------------------

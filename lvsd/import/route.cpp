@@ -71,6 +71,7 @@ bool read_route_option(const std::string& word, const std::string& value, model:
     if (word == "src") return (out.source = IpAddress::parse(value)).has_value();
     if (word == "dev" || word == "oif") return !(out.device = value).empty();
     if (is_among(word, "metric priority preference")) return assign(out.metric, unsigned_in(value));
+    if (word == "mtu") return unsigned_in(value).value_or(0) <= 65520 && assign(out.mtu, unsigned_in(value));
     return word == "table" && assign(out.table, table_in(value));
 }
 

@@ -30,7 +30,7 @@ using model::VirtualAddress;
 using model::VirtualRouter;
 using Uses = std::vector<Trackers::Use>;
 
-// keepalived's device for the virtual MAC address does not exist under lvsd.
+// Under lvsd, no address, route or tracker names the device for the virtual MAC address.
 bool is_vmac(const Instance& of, const std::string& device) {
     return of.router.virtual_mac && device == (of.vmac_name.empty() ? fmt::format("vrrp.{}", *of.vrid) : of.vmac_name);
 }
@@ -45,8 +45,7 @@ void settle_address(const Instance& of, Entry<VirtualAddress>& entry) {
         scope.warn(line.place, fmt::format("the label `{}` is left out, as it does not begin with {}",
                                            std::exchange(address.label, {}), device));
     if (!entry.is_tracked && !address.device.empty())
-        scope.warn(line.place,
-                   fmt::format("no_track: under lvsd the router gives way while {} has no carrier", device));
+        address.no_track = true;
     else if (!entry.is_tracked)
         scope.note(line.place, "no_track: the router depends on its own interface in any case");
 }
@@ -130,11 +129,11 @@ private:
             router.interface = "eth0";
             out.scope.at("interface").warn(place, "the instance has no interface, but lvsd needs one");
         }
-        if (!out.vmac_name.empty())
+        if (out.vmac_name.size() > 15)
             out.scope.at("virtual_mac")
-                .warn(place, fmt::format("lvsd names the device vrrp4.VRID.N or vrrp6.VRID.N, not {}; change firewall "
-                                         "rules and scripts that have the name",
-                                         out.vmac_name));
+                .warn(place, fmt::format("{} is too long for the name of a device", out.vmac_name));
+        else if (!out.vmac_name.empty())
+            router.virtual_mac_dev = out.vmac_name;
         else if (router.virtual_mac)
             out.scope.at("virtual_mac")
                 .note(place, "lvsd names the device vrrp4.VRID.N or vrrp6.VRID.N, not vrrp.VRID");
@@ -221,6 +220,7 @@ private:
         for (auto& entry : out.routes) {
             auto& route = entry.value;
             if (is_vmac(out, route.device)) route.device.clear();
+            route.no_track = !entry.is_tracked && !route.device.empty();
             if (auto* router = router_for(out, entry, route.to.address.family(), {route.device}))
                 router->routes.push_back(route);
         }
@@ -228,7 +228,7 @@ private:
             auto& rule = entry.value;
             auto& next = next_rules_.try_emplace(rule.family, 16384).first->second;  // keepalived counts down from here
             if (rule.priority == 0) rule.priority = next > 1 ? next-- : next;
-            if (is_vmac(out, rule.input) || is_vmac(out, rule.output))
+            if (out.router.virtual_mac_dev.empty() && (is_vmac(out, rule.input) || is_vmac(out, rule.output)))
                 out.scope.leave_out(*entry.line, "lvsd has another name for the device");
             else if (auto* router = router_for(out, entry, rule.family, {rule.input, rule.output}))
                 router->rules.push_back(rule);

@@ -186,6 +186,16 @@ constexpr std::array kRouter{
                 "failover. lvsd then puts the addresses on a macvlan device of its own (vrrp4.VRID.N). For IPv4 it "
                 "sets arp_ignore=1 and arp_announce=2 on the interface meanwhile.",
          .example = "true"}),
+    brief(member<&VirtualRouter::virtual_mac_dev>(
+        {.key = "virtual_mac_dev",
+         .shown_to = Audience::everybody,
+         .min = 1,
+         .max = 15,
+         .doc = "With `virtual_mac`: the name of the macvlan device, for firewall rules. Only for a router with one "
+                "address family.",
+         .example = R"("vip0")",
+         .chars = kInterfaceChars,
+         .otherwise = "vrrp4.VRID.N or vrrp6.VRID.N"})),
     with_impact(Impact::none,
                 member<&VirtualRouter::notify>(
                     {.key = "notify",
@@ -233,6 +243,8 @@ constexpr std::array kAddress{
         {.key = "dad",
          .doc = "Only with IPv6: duplicate address detection. The kernel does not use the address until this is done.",
          .example = "true"})),
+    brief(member<&VirtualAddress::no_track>(
+        {.key = "no_track", .doc = "The router does not give way while `dev` is down or missing.", .example = "true"})),
 };
 
 constexpr std::array kPeer{
@@ -285,6 +297,13 @@ constexpr std::array kRoute{
         {.key = "onlink",
          .doc = "Treat `via` as directly reachable, even if no address of the interface matches.",
          .example = "true"})),
+    brief(member<&Route::mtu>({.key = "mtu",
+                               .min = 0,
+                               .max = 65520,
+                               .doc = "The largest packet on this route, in bytes. 0 means the MTU of the interface.",
+                               .example = "1400"})),
+    brief(member<&Route::no_track>(
+        {.key = "no_track", .doc = "The router does not give way while `dev` is down or missing.", .example = "true"})),
 };
 
 constexpr std::array kRule{

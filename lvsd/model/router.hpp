@@ -19,9 +19,10 @@ namespace lvs::model {
 
 // A virtual IP address and how to add it. A plain prefix converts to one.
 struct VirtualAddress : Prefix {
-    std::string device;  // empty: the router's interface
-    std::string label;   // IPv4, for old tools: "eth0:web"
-    bool dad = false;    // IPv6: duplicate address detection, which takes about a second
+    std::string device;     // empty: the router's interface
+    std::string label;      // IPv4, for old tools: "eth0:web"
+    bool dad = false;       // IPv6: duplicate address detection, which takes about a second
+    bool no_track = false;  // the router does not give way while `device` is down
     VirtualAddress() = default;
     VirtualAddress(const Prefix& prefix) : Prefix(prefix) {}
     friend bool operator==(const VirtualAddress&, const VirtualAddress&) = default;
@@ -44,6 +45,8 @@ struct Route {
     std::uint32_t metric = 0;  // 0: the kernel's default
     std::optional<IpAddress> source;
     bool onlink = false;
+    std::uint32_t mtu = 0;  // bytes; 0: that of the interface
+    bool no_track = false;  // as in VirtualAddress
     friend bool operator==(const Route&, const Route&) = default;
 };
 
@@ -75,6 +78,7 @@ struct VirtualRouter {
     Duration advert_interval = std::chrono::seconds(1);  // 10 ms .. 40.95 s, whole centiseconds
     bool preempt = true;
     bool virtual_mac = false;         // RFC 9568 7.3: the addresses are on a macvlan device with this MAC
+    std::string virtual_mac_dev{};    // the name of that device; empty: lvsd chooses it
     std::vector<std::string> notify;  // argv of a program run for its events; empty: none
     Duration preempt_delay{0};
     Duration startup_delay{0};

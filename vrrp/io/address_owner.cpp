@@ -22,7 +22,8 @@ void AddressOwner::make_set(const Link& link) {
         device.reset();
     }
     if (core_.router.virtual_mac && !device)
-        device = std::make_shared<Device>(link.index, link.name, core_.family, core_.router.vrid);
+        device = std::make_shared<Device>(link.index, link.name, core_.family, core_.router.vrid,
+                                          core_.router.virtual_mac_dev);
     set_ = placement_.new_set(device);
     if (device) post(AddressJob::Kind::prepare);
 }

@@ -103,12 +103,12 @@ ArpSettings arp_settings(rtnl_link* link) {
 
 }  // namespace
 
-Device::Device(int below, std::string below_name, Family its_family, Vrid its_vrid)
+Device::Device(int below, std::string below_name, Family its_family, Vrid its_vrid, const std::string& its_name)
     : parent(below),
       parent_name(std::move(below_name)),
       family(its_family),
       vrid(its_vrid),
-      name(device_name(its_family, its_vrid, below)) {}
+      name(its_name.empty() ? device_name(its_family, its_vrid, below) : its_name) {}
 
 std::string to_alias(const ArpSettings& settings) {
     return fmt::format("lvsd vrrp arp_ignore={} arp_announce={}", settings.ignore, settings.announce);
@@ -178,11 +178,16 @@ void MacvlanManager::sweep() {
 
 int MacvlanManager::create(Device& device) {
     const auto existing = left_.empty() ? 0 : static_cast<int>(interface_index(device.name));
-    if (std::ranges::find(left_, existing, &MarkedDevice::index) != left_.end()) {
-        taken_.insert(device.index = existing);
-        return 0;
-    }
     const auto mac = virtual_mac(device.family, device.vrid);
+    for (const auto& left : left_) {
+        const bool has_name = left.index == existing;
+        const bool has_place = left.parent == device.parent && left.mac == mac;
+        if (has_name && has_place) {
+            taken_.insert(device.index = existing);
+            return 0;
+        }
+        if (has_name || has_place) (void)remove(left.index);  // the former lvsd had another configuration
+    }
     const netlink::Address address(nl_addr_build(AF_LLC, mac.data(), mac.size()));
     const netlink::Link link(rtnl_link_macvlan_alloc());
     LVS_ASSERT(address != nullptr && link != nullptr);

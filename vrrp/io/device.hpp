@@ -29,12 +29,12 @@ struct rtnl_link;
 namespace lvs::vrrp::io {
 
 struct Device {
-    Device(int below, std::string below_name, Family its_family, Vrid its_vrid);
+    Device(int below, std::string below_name, Family its_family, Vrid its_vrid, const std::string& its_name = "");
     const int parent;
     const std::string parent_name;
     const Family family;
     const Vrid vrid;
-    const std::string name;  // "vrrp4.51.2": family, VRID, index of the parent interface
+    const std::string name;  // by default "vrrp4.51.2": family, VRID, index of the parent interface
     int index = 0;           // 0: the device does not exist
 };
 
@@ -44,6 +44,7 @@ struct MarkedDevice {
     int parent = 0;
     bool up = false;  // administratively
     std::string alias;
+    Mac mac{};
 };
 
 struct ArpSettings {

@@ -143,6 +143,7 @@ bool LinkTable::take_link(const nlmsghdr* message) {
     if (is_ours(attrs)) {
         MarkedDevice device;
         device.index = info->ifi_index;
+        device.mac = read_mac(attrs[IFLA_ADDRESS]);
         device.up = (info->ifi_flags & IFF_UP) != 0;
         if (attrs[IFLA_LINK] != nullptr) device.parent = nla_get_s32(attrs[IFLA_LINK]);
         if (attrs[IFLA_IFALIAS] != nullptr) device.alias = nla_get_string(attrs[IFLA_IFALIAS]);

@@ -91,17 +91,17 @@ std::optional<IpAddress> Placement::pick_source(const Link& link) const {
 void Placement::name_devices() {
     others_.clear();
     place_.clear();
-    const auto place_of = [this](const std::string& name) {
+    const auto place_of = [this](const std::string& name, bool no_track) {
         if (name.empty() || name == core_.router.interface) return SIZE_MAX;
-        const auto known = std::ranges::find(others_, name, &Other::name);
-        if (known != others_.end()) return static_cast<std::size_t>(known - others_.begin());
-        others_.push_back({.name = name});
-        return others_.size() - 1;
+        auto known = std::ranges::find(others_, name, &Other::name);
+        if (known == others_.end()) known = others_.insert(known, Other{.name = name});
+        if (!no_track) known->is_tracked = true;
+        return static_cast<std::size_t>(known - others_.begin());
     };
     for (const auto& address : addresses_)
-        place_.push_back(place_of(address.device));
+        place_.push_back(place_of(address.device, address.no_track));
     for (const auto& route : routes_)
-        (void)place_of(route.device);
+        (void)place_of(route.device, route.no_track);
 }
 
 Placement::Found Placement::find_devices() {
@@ -130,7 +130,7 @@ bool Placement::devices_moved() const {
 const std::string* Placement::missing_device() const {
     const auto missing = std::ranges::find_if(others_, [this](const Other& other) {
         const auto* link = core_.host.link(other.name);
-        return link == nullptr || !link->up;
+        return other.is_tracked && (link == nullptr || !link->up);
     });
     return missing == others_.end() ? nullptr : &missing->name;
 }

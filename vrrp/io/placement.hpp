@@ -16,6 +16,7 @@ public:
         int index = 0;  // -1: there is none of this name
         Mac mac{};
         std::uint32_t ups = 0;
+        bool is_tracked = false;  // an entry without `no_track` names it
     };
     struct Found {
         bool were_down = false;  // an interface was down in between, so the kernel removed its addresses and routes
@@ -44,7 +45,7 @@ public:
     }
     Found find_devices();  // updates others()
     [[nodiscard]] bool devices_moved() const;
-    // The first of others() that does not exist, is down or has no carrier; or null.
+    // The first tracked one of others() that does not exist, is down or has no carrier; or null.
     [[nodiscard]] const std::string* missing_device() const;
 
     // The messages for the kernel, with the present numbers of the interfaces. `device`: null without a virtual MAC.

@@ -92,6 +92,7 @@ RouteMessages route_messages(const model::Route& route, int device) {
     if (route.onlink) rtnl_route_set_flags(object, RTNH_F_ONLINK);
     if (route.source) rtnl_route_set_pref_src(object, netlink::make_address(*route.source).get());
     if (route.metric != 0) rtnl_route_set_priority(object, route.metric);
+    if (route.mtu != 0) rtnl_route_set_metric(object, RTAX_MTU, route.mtu);
     if (route.via || device != 0) {
         auto* hop = rtnl_route_nh_alloc();
         LVS_ASSERT(hop != nullptr);

@@ -266,7 +266,7 @@ vrrp_instance V {
         2001:db8::10/64
     }
     virtual_routes {
-        203.0.113.0/26 via 10.77.0.253 metric 5
+        203.0.113.0/26 via 10.77.0.253 metric 5 mtu 1400
         src 192.0.2.11 to 203.0.113.64/26 dev eth0 table 7
         198.51.100.0/24 dev eth0 gateway 10.77.0.253
         198.51.100.0/25 via 10.77.0.253 dev eth0 proto static
@@ -302,7 +302,7 @@ def network_of(node) -> set:
     out = {(address["local"], address["prefixlen"], address.get("label") if link["ifname"] == "eth0" else link["address"])
            for link in shown("address") for address in link["addr_info"] if address["scope"] == "global"}
     for family in ("-4", "-6"):
-        out |= {tuple(route.get(key) for key in ("type", "dst", "gateway", "dev", "table", "metric", "prefsrc"))
+        out |= {tuple(str(route.get(key)) for key in ("type", "dst", "gateway", "dev", "table", "metric", "prefsrc", "metrics"))
                 for route in shown(family, "route", "show", "table", "all") if route.get("protocol") != "kernel"}
         out |= {tuple(sorted((key, value) for key, value in rule.items() if key != "protocol")) for rule in shown(family, "rule")}
     return out
@@ -317,7 +317,7 @@ def test_addresses_routes_and_rules_are_those_of_keepalived(make_cluster):
     theirs = network_of(d1) - before
     keepalived.stop()
     done = run_import(keepalived.config, NETWORK)
-    assert done.returncode == 2 and "gateway" in done.stderr and "vip0" in done.stderr
+    assert done.returncode == 2 and "gateway" in done.stderr and 'virtual_mac_dev = "vip0"' in done.stdout
     Director(d2, done.stdout).start().wait_routers("master")
     wait_for(lambda: network_of(d2) - before == theirs, 30, f"lvsd has added the same: {theirs}")
 

@@ -114,6 +114,7 @@ TEST(Example, OfEveryKeyInTheTables) {
             if (other.required || other.key == key.key) text += fmt::format("{} = {}\n", other.key, other.example);
         if (key.key == "source6") text.replace(text.find("[\""), 1, "[\"2001:db8::9/64\", ");
         if (key.key == "password") text.replace(text.find(", \"2001"), 19, "").append("version = 2\n");
+        if (key.key == "virtual_mac_dev") text.replace(text.find(", \"2001"), 19, "").append("virtual_mac = true\n");
         tried("virtual_router", key, text);
     }
     for (const auto& key : sections()[3].keys) {
