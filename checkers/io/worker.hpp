@@ -14,7 +14,6 @@ namespace lvs::checkers {
 
 inline constexpr int kWorkerLink = 3;  // the descriptor
 inline constexpr std::uint32_t kWorkerFiles = 262'144;
-inline constexpr const char* kSystemAuthorities = "/etc/ssl/certs/ca-certificates.crt";  // Debian's ca-certificates
 
 // The body of a worker's main(). `serve` runs if lvsd has started the process.
 [[noreturn]] void run_worker(const char* name, int argc, char** argv, Result<void> (*serve)(const WorkerArguments&));

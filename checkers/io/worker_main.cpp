@@ -13,6 +13,7 @@
 
 #include "checkers/io/worker.hpp"
 #include "checkers/tls/tls.hpp"
+#include "lvsd/runtime/authorities.hpp"
 #include "lvsd/runtime/sandbox.hpp"
 
 namespace {
@@ -20,10 +21,10 @@ namespace {
 using namespace lvs;
 using namespace lvs::checkers;
 
-// Opens the system's CA bundle from Debian's package ca-certificates, because the sandbox forbids open(2) later. The
+// Opens the system's CA bundle from the package ca-certificates, because the sandbox forbids open(2) later. The
 // first check that needs the bundle reads it.
 void find_authorities() {
-    const int file = open(kSystemAuthorities, O_RDONLY | O_CLOEXEC);
+    const int file = open(authorities_file().path, O_RDONLY | O_CLOEXEC);
     if (file < 0) return;
     use_system_authorities([file] {
         std::string text;

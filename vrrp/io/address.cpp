@@ -47,10 +47,13 @@ Addr make_address(int index, const model::VirtualAddress& prefix) {
     return address;
 }
 
-netlink::Bytes add_message(const Addr& address, bool on_device, int flags) {
+netlink::Bytes add_message(const Addr& address, bool on_device, int flags, Mark mark) {
     const auto message = netlink::build(rtnl_addr_build_add_request, address.get(), flags);
     nla_put_u8(message.get(), IFA_PROTO, kAddressMark);  // unknown to kernels before 5.18, which ignore it
-    if (on_device) nla_put_u32(message.get(), IFA_RT_PRIORITY, kRouteMetric);
+    if (mark == Mark::metric)
+        nla_put_u32(message.get(), IFA_RT_PRIORITY, kMetricMark);
+    else if (on_device)
+        nla_put_u32(message.get(), IFA_RT_PRIORITY, kRouteMetric);
     return netlink::bytes_of(message);
 }
 
@@ -74,21 +77,22 @@ AddressSet::AddressSet(int index, Plan plan, std::shared_ptr<Device> device)
       ours_(plan_.addresses.size(), false),
       our_routes_(plan_.routes.size(), false) {
     for (std::size_t i = 0; i < plan_.addresses.size(); ++i)
-        add_.push_back(message(i, std::nullopt, NLM_F_EXCL));
+        add_.push_back(message(i, std::nullopt, NLM_F_EXCL, Mark::protocol));
     for (const auto& route : plan_.routes)
         routes_id_ += hash_of({reinterpret_cast<const char*>(route.add.data()), route.add.size()});
 }
 
 // The kernel gives the lifetime of an IPv6 address to the route of its subnet, even if the host needs that route for an
-// address of its own (findings/ipv6-lifetime-takes-route.sh).
-netlink::Bytes AddressSet::message(std::size_t i, std::optional<std::uint32_t> lifetime, int flags) const {
+// address of its own (findings/ipv6-lifetime-takes-route.sh). With a metric it would add a second route.
+netlink::Bytes AddressSet::message(std::size_t i, std::optional<std::uint32_t> lifetime, int flags, Mark mark) const {
     const auto address = make_address(placed(i).index, plan_.addresses[i]);
     if (lifetime) {
         rtnl_addr_set_valid_lifetime(address.get(), *lifetime);
         if (plan_.addresses[i].address.is_v4()) rtnl_addr_set_preferred_lifetime(address.get(), *lifetime);
-        if (plan_.has_subnet[i]) rtnl_addr_set_flags(address.get(), IFA_F_NOPREFIXROUTE);
     }
-    return add_message(address, device_ != nullptr && plan_.places[i] == 0, flags);
+    if (plan_.has_subnet[i] && (lifetime || mark == Mark::metric))
+        rtnl_addr_set_flags(address.get(), IFA_F_NOPREFIXROUTE);
+    return add_message(address, device_ != nullptr && plan_.places[i] == 0, flags, mark);
 }
 
 // Sets the interface index in the messages, which were built before the device existed.
@@ -273,14 +277,46 @@ std::optional<std::uint32_t> AddressWriter::lifetime_of(const AddressSet& set, s
 
 // A lifetime begins when the kernel gets it, so such messages go one by one.
 std::vector<int> AddressWriter::add_to_kernel(AddressSet& set, std::size_t from, std::size_t to) {
-    if (!grants_) return netlink_.batch(std::span(set.add_).subspan(from, to - from));
+    if (!grants_ && mark_ != Mark::metric) return netlink_.batch(std::span(set.add_).subspan(from, to - from));
     std::vector<int> errors;
     for (std::size_t i = from; i < to; ++i) {
         const auto lifetime = lifetime_of(set, i);
-        auto message = set.message(i, lifetime, NLM_F_EXCL);
+        auto message = set.message(i, lifetime, NLM_F_EXCL, mark_);
         errors.push_back(lifetime == 0U ? ENOKEY : netlink_.request(message).error);
     }
     return errors;
+}
+
+std::optional<Mark> AddressWriter::read_mark(const PlacedAddress& address) {
+    ifaddrmsg header{};
+    header.ifa_family = address.prefix.address.is_v4() ? AF_INET : AF_INET6;
+    const auto dump = netlink::make_message(RTM_GETADDR, NLM_F_DUMP, header);
+    std::optional<Mark> mark;
+    netlink_.request(netlink::bytes_of(dump), [&address, &mark](nlmsghdr& reply) {
+        const auto found = read_address(&reply);
+        if (found && found->first == address.index && found->second.prefix == address.prefix) mark = found->second.mark;
+    });
+    return mark;
+}
+
+// Vendors backport, so only the first of our addresses shows whether this kernel stores IFA_PROTO. If it does not, the
+// new addresses are added again with the other mark. Nobody has announced them yet.
+std::vector<int> AddressWriter::add_with_mark(AddressSet& set, std::size_t from, std::size_t to) {
+    auto errors = add_to_kernel(set, from, to);
+    if (mark_ != Mark::none) return errors;
+    std::vector<PlacedAddress> added;
+    std::optional<PlacedAddress> ours;
+    for (std::size_t i = to; i-- > from;) {
+        const auto address = set.placed(i);
+        const bool is_new = errors[i - from] == 0;
+        if (is_new) added.push_back(address);
+        if (is_new || (leftovers_ && leftovers_->contains({address.index, address.prefix}))) ours = address;
+    }
+    const auto found = ours ? read_mark(*ours) : std::nullopt;
+    if (found) mark_ = *found == Mark::protocol ? Mark::protocol : Mark::metric;
+    if (mark_ != Mark::metric) return errors;
+    remove_from_kernel(added);
+    return add_to_kernel(set, from, to);
 }
 
 // If a renewal fails, the address expires. Its owner then adds it again, and reports the error.
@@ -288,7 +324,7 @@ void AddressWriter::renew(AddressSet& set) {
     for (std::size_t i = 0; i < set.ours_.size(); ++i) {
         if (!set.ours_[i]) continue;
         if (const auto lifetime = lifetime_of(set, i); lifetime != 0U) {
-            auto message = set.message(i, lifetime, NLM_F_REPLACE);
+            auto message = set.message(i, lifetime, NLM_F_REPLACE, mark_);
             (void)netlink_.request(message);
         } else {
             set.ours_[i] = remove_from_kernel({set.placed(i)}).front() != 0;
@@ -299,7 +335,7 @@ void AddressWriter::renew(AddressSet& set) {
 void AddressWriter::add(AddressSet& set, AddressSet* old_set, AddressResult& result) {
     for (std::size_t from = 0; from < set.add_.size() && set.wanted.load(); from += kChunk) {
         const auto to = std::min(from + kChunk, set.add_.size());
-        const auto errors = add_to_kernel(set, from, to);
+        const auto errors = add_with_mark(set, from, to);
         for (std::size_t i = from; i < to; ++i) {
             const int error = errors[i - from];
             if (error == ENOKEY) continue;
@@ -404,7 +440,8 @@ void AddressWriter::probe(const AddressJob& job, AddressResult& result) {
         if (set.plan_.addresses[i].address != job.probed) continue;
         auto tried = set.placed(i);
         if (grants_) tried.prefix = stand_in_for(tried.prefix.address);  // the master has the grant
-        auto message = grants_ ? add_message(make_address(tried.index, tried.prefix), false, NLM_F_EXCL) : set.add_[i];
+        auto message =
+            grants_ ? add_message(make_address(tried.index, tried.prefix), false, NLM_F_EXCL, mark_) : set.add_[i];
         const int error = netlink_.request(message).error;
         if (error == 0) remove_from_kernel({tried});
         result.error = error == EEXIST ? 0 : error;

@@ -53,7 +53,8 @@ private:
     void move_to(int index);  // address thread
     [[nodiscard]] PlacedAddress placed(std::size_t i) const;
     // `lifetime`: in seconds; absent: for ever. `flags`: NLM_F_EXCL or NLM_F_REPLACE.
-    [[nodiscard]] netlink::Bytes message(std::size_t i, std::optional<std::uint32_t> lifetime, int flags) const;
+    [[nodiscard]] netlink::Bytes message(std::size_t i, std::optional<std::uint32_t> lifetime, int flags,
+                                         Mark mark) const;
     int index_;
     std::shared_ptr<Device> device_;  // shared with the instance, and with the set that replaces this one on a reload
     Plan plan_;
@@ -139,6 +140,8 @@ private:
     void add(AddressSet& set, AddressSet* old_set, AddressResult& result);  // `old_set`: null if none is replaced
     // Adds the addresses `from` to `to`. Returns an errno for each; ENOKEY: it has no grant.
     [[nodiscard]] std::vector<int> add_to_kernel(AddressSet& set, std::size_t from, std::size_t to);
+    [[nodiscard]] std::vector<int> add_with_mark(AddressSet& set, std::size_t from, std::size_t to);  // likewise
+    [[nodiscard]] std::optional<Mark> read_mark(const PlacedAddress& address);  // absent: the address was not found
     [[nodiscard]] std::optional<std::uint32_t> lifetime_of(const AddressSet& set, std::size_t i) const;
     void renew(AddressSet& set);
     void probe(const AddressJob& job, AddressResult& result);
@@ -155,6 +158,7 @@ private:
     std::optional<std::set<std::pair<int, Prefix>>> leftovers_;  // absent: the sweep is over
     std::shared_ptr<const model::Grants> grants_;
     std::uint64_t withdrawals_ = 0;
+    Mark mark_ = Mark::none;  // the one that this kernel stores; none: not known yet
     Wakeup jobs_ready_, results_ready_;
     Ring<AddressJob, 4096> jobs_;
     Ring<AddressResult, 4096> results_;

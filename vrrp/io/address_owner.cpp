@@ -215,7 +215,7 @@ void AddressOwner::remove_strays(Time now) {
         const auto* link = core_.host.link(interface);
         if (link == nullptr) return;
         for (const auto& address : link->addresses) {
-            const bool may_be_ours = !follows && (address.flags & IFA_F_PERMANENT) == 0;  // no mark before Linux 5.18
+            const bool may_be_ours = !follows && (address.flags & IFA_F_PERMANENT) == 0;  // see add_with_mark()
             if (placement_.is_virtual(address.prefix.address) && !may_be_ours) remove_stray(now, *link, address);
         }
     };

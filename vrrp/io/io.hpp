@@ -30,7 +30,7 @@
 //   - A master adds its routes and rules after its addresses, and removes them before its addresses.
 //   - If another program removes an address, route or rule of a master, it is added again at once, at most ten times a
 //     second, and reported.
-//   - Virtual addresses have the mark kAddressMark in IFA_PROTO (Linux 5.18 and later). By this, start() finds and
+//   - Virtual addresses have the mark kAddressMark in IFA_PROTO, or else kMetricMark. By this, start() finds and
 //     removes the addresses of a killed lvsd. If another program has added the same address before, without the mark,
 //     the router uses it and leaves it when it stops.
 //   - If a backup follows a master and has a virtual address from another program, such as a killed keepalived, it
@@ -76,6 +76,7 @@ namespace lvs::vrrp {
 // These values mark lvsd's objects in the kernel. kAddressMark is the IFA_PROTO of addresses (the kernel itself uses 1
 // to 3) and the protocol of routes and rules.
 inline constexpr std::uint8_t kAddressMark = 0x6c;
+inline constexpr std::uint32_t kMetricMark = 0x6c767364;  // IFA_RT_PRIORITY of addresses before Linux 5.18
 inline constexpr std::uint32_t kDeviceMark = 0x6c767364;  // IFLA_GROUP of devices that hold a virtual MAC: "lvsd"
 
 inline constexpr std::size_t kEventCapacity = 4096;

@@ -191,22 +191,31 @@ void LinkTable::take_device(const MarkedDevice& device, bool gone) {
     }
 }
 
-bool LinkTable::take_address(const nlmsghdr* message) {
+std::optional<std::pair<int, LinkAddress>> read_address(const nlmsghdr* message) {
     auto* header = const_cast<nlmsghdr*>(message);
     nlattr* attrs[IFA_MAX + 1] = {};
-    if (nlmsg_parse(header, sizeof(ifaddrmsg), attrs, IFA_MAX, nullptr) < 0) return false;
+    if (nlmsg_parse(header, sizeof(ifaddrmsg), attrs, IFA_MAX, nullptr) < 0) return std::nullopt;
     const auto* info = static_cast<const ifaddrmsg*>(nlmsg_data(message));
-    if (info->ifa_family != AF_INET && info->ifa_family != AF_INET6) return false;
+    if (info->ifa_family != AF_INET && info->ifa_family != AF_INET6) return std::nullopt;
     const auto ip = read_ip(attrs[IFA_LOCAL] != nullptr ? attrs[IFA_LOCAL] : attrs[IFA_ADDRESS], info->ifa_family);
-    if (!ip) return false;
+    if (!ip) return std::nullopt;
 
     LinkAddress address{.prefix = {*ip, info->ifa_prefixlen}, .flags = info->ifa_flags};
     if (attrs[IFA_FLAGS] != nullptr) address.flags = nla_get_u32(attrs[IFA_FLAGS]);
-    if (attrs[IFA_PROTO] != nullptr) address.mark = nla_get_u8(attrs[IFA_PROTO]);
+    if (attrs[IFA_RT_PRIORITY] != nullptr && nla_get_u32(attrs[IFA_RT_PRIORITY]) == kMetricMark)
+        address.mark = Mark::metric;
+    if (attrs[IFA_PROTO] != nullptr && nla_get_u8(attrs[IFA_PROTO]) == kAddressMark) address.mark = Mark::protocol;
+    return std::pair(static_cast<int>(info->ifa_index), address);
+}
+
+bool LinkTable::take_address(const nlmsghdr* message) {
+    const auto found = read_address(message);
+    if (!found) return false;
+    const int index = found->first;
+    const auto& address = found->second;
     const bool added = message->nlmsg_type == RTM_NEWADDR;
-    const int index = static_cast<int>(info->ifa_index);
     if (!added) removed_.push_back({index, address.prefix});
-    if (address.mark == kAddressMark) {
+    if (address.mark != Mark::none) {
         if (added && dumping_) leftovers_.push_back({index, address.prefix});
         if (added && (address.flags & IFA_F_DADFAILED) != 0) duplicates_.push_back({index, address.prefix});
     }
@@ -214,7 +223,7 @@ bool LinkTable::take_address(const nlmsghdr* message) {
     if (link == links_.end()) return false;
     auto& list = link->second.addresses;
     const auto same = std::find_if(list.begin(), list.end(), [&](const auto& a) { return a.prefix == address.prefix; });
-    if (!added || address.mark == kAddressMark) {  // a renewal puts our mark back on an address that has lost it
+    if (!added || address.mark != Mark::none) {  // a renewal puts our mark back on an address that has lost it
         if (same == list.end()) return false;
         list.erase(same);
     } else if (same == list.end()) {

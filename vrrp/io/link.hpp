@@ -5,7 +5,9 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "lvsd/runtime/netlink.hpp"
@@ -15,10 +17,13 @@
 
 namespace lvs::vrrp::io {
 
+// The attribute of an address that has our mark.
+enum class Mark : std::uint8_t { none, protocol, metric };
+
 struct LinkAddress {
     Prefix prefix;
     std::uint32_t flags = 0;  // IFA_F_*
-    std::uint8_t mark = 0;    // IFA_PROTO
+    Mark mark = Mark::none;
 };
 
 struct Link {
@@ -38,6 +43,9 @@ struct PlacedAddress {
     Prefix prefix;
     friend bool operator==(const PlacedAddress&, const PlacedAddress&) = default;
 };
+
+// Reads RTM_NEWADDR or RTM_DELADDR: the index of the interface, and the address. Absent: it is no IP address.
+[[nodiscard]] std::optional<std::pair<int, LinkAddress>> read_address(const nlmsghdr* message);
 
 // Whether the kernel makes one of the two IPv4 addresses a secondary of the other.
 [[nodiscard]] bool share_subnet(const Prefix& a, const Prefix& b);

@@ -6,10 +6,13 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/un.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <span>
 
 #include "vrrp/io/clock.hpp"
 
@@ -22,6 +25,11 @@ constexpr std::uint32_t kAnnounceBudget = 256;  // frames of one router in one t
 constexpr std::uint32_t kAnnounceSlice = 64;    // tokens worth waking up for
 constexpr Duration kLate = std::chrono::milliseconds(5);
 constexpr Duration kReread = std::chrono::milliseconds(100);
+
+// glibc 2.34 of RHEL 9 has no function for this call.
+int wait_for_events(const Fd& epoll, std::span<epoll_event> events, const timespec* limit) {
+    return static_cast<int>(::syscall(SYS_epoll_pwait2, epoll.get(), events.data(), events.size(), limit, nullptr, 0));
+}
 
 // Locks pages when they are first touched, so the resident size does not grow. Later mappings are not locked.
 bool lock_memory() {
@@ -37,7 +45,7 @@ Result<void> VrrpThread::open() {
     if (!epoll_) return fail_errno(errno, "vrrp: epoll");
     // Without this call, the thread would spin at real-time priority and never read an advert.
     epoll_event none{};
-    if (const timespec now{}; ::epoll_pwait2(epoll_.get(), &none, 1, &now, nullptr) < 0)
+    if (const timespec now{}; wait_for_events(epoll_, {&none, 1}, &now) < 0)
         return fail_errno(errno, "vrrp: epoll_pwait2, which needs Linux 5.11 and no seccomp filter against it");
     if (auto done = links_.open(); !done) return done;
     dumps_ = links_.dumps();
@@ -126,7 +134,7 @@ void VrrpThread::wait() {
         timeout = {.tv_sec = left / 1'000'000'000, .tv_nsec = left % 1'000'000'000};
         limit = &timeout;
     }
-    const int count = ::epoll_pwait2(epoll_.get(), events.data(), static_cast<int>(events.size()), limit, nullptr);
+    const int count = wait_for_events(epoll_, events, limit);
     ++wakeups_;
     for (int i = 0; i < count && !quit_; ++i) {
         read_clock();

@@ -10,6 +10,7 @@
 
 #include "checkers/io/worker.hpp"
 #include "checkers/sql/io/libraries.hpp"
+#include "lvsd/runtime/authorities.hpp"
 
 namespace {
 
@@ -31,7 +32,7 @@ lvs::Result<void> serve(const lvs::WorkerArguments& arguments) {
     if (auto dropped = drop_privileges(arguments.identity, arguments.parent); !dropped) return dropped;
     OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr);
     if (auto loaded = sql::load_mysql_plugins(); !loaded) return loaded;
-    if (auto hidden = hide_files_except("/etc/ssl/certs"); !hidden) return hidden;
+    if (auto hidden = hide_files_except(authorities_file().folder); !hidden) return hidden;
     Worker worker(Fd(kWorkerLink), sql::make_threaded_check);
     if (auto opened = worker.open(max_files); !opened) return opened;
     if (auto installed = install_seccomp(Sandbox::dbchecker); !installed) return installed;

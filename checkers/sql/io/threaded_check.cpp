@@ -13,6 +13,7 @@
 
 #include "checkers/io/worker.hpp"
 #include "checkers/sql/io/libraries.hpp"
+#include "lvsd/runtime/authorities.hpp"
 #include "lvsd/runtime/clock.hpp"
 
 namespace lvs::checkers::sql {
@@ -51,7 +52,7 @@ struct SharedState {
             return failure(Failure::Kind::local, "no memory or descriptor left for the certificates");
         if (const auto route = line.find_route(); !route) return std::unexpected(route.error());
         TlsPaths paths{ca.path(), certificate.path(), key.path()};
-        if (login.tls == TlsMode::verified && login.ca.empty()) paths.ca = kSystemAuthorities;
+        if (login.tls == TlsMode::verified && login.ca.empty()) paths.ca = authorities_file().path;
         return is_postgres ? log_in_postgres(login, paths, line) : log_in_mysql(login, paths, line);
     }
 

@@ -7,6 +7,8 @@
 #include <fstream>
 #include <sstream>
 
+#include "lvsd/runtime/authorities.hpp"
+
 namespace lvs::proxy {
 namespace {
 
@@ -76,7 +78,7 @@ int ServerTlsContexts::on_session(SSL* connection, SSL_SESSION* session) {
 
 void ServerTlsContexts::read_system_authorities() {
     std::ostringstream text;
-    text << std::ifstream("/etc/ssl/certs/ca-certificates.crt").rdbuf();
+    text << std::ifstream(authorities_file().path).rdbuf();
     system_text_ = std::move(text).str();
 }
 

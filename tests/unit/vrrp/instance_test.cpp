@@ -58,7 +58,7 @@ struct FakeHost : Host {
               .up = true,
               .ups = 1,
               .mac = {},
-              .addresses = {{.prefix = *parse_prefix("127.0.0.1/8"), .flags = 0, .mark = 0}}};
+              .addresses = {{.prefix = *parse_prefix("127.0.0.1/8"), .flags = 0}}};
     Link other{.index = 3, .name = "eth1", .up = true, .ups = 1, .mac = {}, .addresses = {}};
     AdvertPort port;
     std::vector<RawEvent> events;
@@ -186,7 +186,7 @@ TEST_F(InstanceTest, ABackupRemovesAnAddressOfTheMasterUnlessOthersDependOnIt) {
     const auto removals = [this] { return std::ranges::count(host.jobs, AddressJob::Kind::remove_stray); };
     const Advert advert{.priority = 200, .interval = 200ms, .addresses = {}};
     const IpHeader ip_header{.source = *IpAddress::parse("192.0.2.9"), .destination = *IpAddress::parse("224.0.0.18")};
-    host.main.addresses.push_back({.prefix = *parse_prefix("192.0.2.1/32"), .flags = IFA_F_PERMANENT, .mark = 0});
+    host.main.addresses.push_back({.prefix = *parse_prefix("192.0.2.1/32"), .flags = IFA_F_PERMANENT});
     instance.emplace(host, 1U, Family::ipv4, router({"192.0.2.1/24"}));
     instance->update(now, &host.main);
     EXPECT_EQ(removals(), 0) << "there may be no master";
