@@ -70,7 +70,7 @@ set(CPACK_DEBIAN_LVSD_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_LVSD_PACKAGE_NAME lvsd)
 set(CPACK_DEBIAN_LVSD_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_LVSD_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_LVSD_PACKAGE_DEPENDS "systemd (>= 252), kmod")
+set(CPACK_DEBIAN_LVSD_PACKAGE_DEPENDS "systemd (>= 252) | systemd-standalone-sysusers, kmod") # the latter in a container
 set(CPACK_DEBIAN_LVSD_PACKAGE_RECOMMENDS "lvsd-ipvs-dkms, dbus, ipvsadm, iproute2, nftables, uacme")
 set(CPACK_DEBIAN_LVSD_PACKAGE_SUGGESTS "cockpit-lvsd, polkitd")
 set(CPACK_COMPONENT_LVSD_DESCRIPTION
@@ -109,3 +109,7 @@ The page shows the directors, the virtual services and their servers in a
 browser. It drains servers, hands over to the other director, and applies a
 changed configuration.")
 include(CPack)
+
+if(CMAKE_GENERATOR STREQUAL "Ninja")
+    add_subdirectory(portable)
+endif()

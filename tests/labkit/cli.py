@@ -172,7 +172,7 @@ def _add_packages(commands) -> None:
     parser = commands.add_parser(
         "packages", help="build the Debian packages as a repository for apt",
         description="Builds lvsd, lvsd-ipvs-dkms and cockpit-lvsd for Debian 12 and 13 into FOLDER/RELEASE, and prints the "
-        "line of a sources.list for each. It does not sign the repository.")
+        "line of a sources.list for each. FOLDER/portable gets those for Ubuntu and RHEL. It signs nothing.")
     parser.add_argument("--on", choices=releases.SUITES, help="only for this release")
     parser.add_argument("folder", nargs="?", type=Path, default=BUILD / "apt", metavar="FOLDER", help="default build/apt")
     parser.set_defaults(function=lambda options: repository.run(options.folder, [options.on] if options.on else releases.SUITES))

@@ -41,8 +41,8 @@ GROUPS = {
     "demo": ("redis-server",),
     "demo-peers": ("keepalived", "haproxy"),
     "root": ("mmdebstrap",),
-    "package": ("file", "dpkg-dev", "fakeroot", "apt-utils"),
-    "check-package": ("lintian", "mandoc"),
+    "package": ("file", "dpkg-dev", "fakeroot", "apt-utils", "rpm"),
+    "check-package": ("lintian", "mandoc", "rpmlint", "buildah", "crun", "python3-yaml"),
     "compare": ("keepalived", "apache2-utils", "nghttp2-server", "python3-cryptography"),
     "peers": ("haproxy", "nginx-light", "libnginx-mod-stream", "libnghttp2-14"),  # bench/layer7.py needs them in each release
     "browser": ("chromium", "cockpit-bridge", "cockpit-ws"),

@@ -2,6 +2,7 @@
 """`lab packages`: the Debian packages, in a folder that apt can use as a repository.
 
     FOLDER/RELEASE/        a flat repository: the packages, Packages and Release
+    FOLDER/portable/       the same for Ubuntu, and the .rpm files for RHEL; they come with those for Debian 12
 
 Packages of other versions stay in the folder, so that apt can go back to them.
 """
@@ -16,6 +17,8 @@ from .build import SHARED_CACHE
 from .locking import one_at_a_time
 from .say import LabError, say
 
+PORTABLE_FROM = "bookworm"  # it has the oldest glibc
+
 
 def source_line(folder: Path, release: str) -> str:
     """For a sources.list. The repository has no signature."""
@@ -26,19 +29,25 @@ def run(folder: Path, releases: list[str]) -> int:
     for release in releases:
         say(f"building the packages for {release}")
         with one_at_a_time(workshop.build_folder(release) / "release.lock", f"building for {release}"):
-            _publish(_make(release), folder / release, release)
+            made = _make(release)
+            _publish(sorted(made.glob("*.deb")), folder / release, release)
+            if release == PORTABLE_FROM:
+                _publish([*made.glob("portable/*.deb"), *made.glob("portable/*.rpm")], folder / "portable", "Ubuntu")
+                say(f"the packages for Ubuntu and RHEL are in {folder / 'portable'}")
         print(source_line(folder, release), flush=True)
     return 0
 
 
-def _make(release: str) -> list[Path]:
+def _make(release: str) -> Path:
     made = workshop.build_folder(release) / "release/packages"
     shutil.rmtree(made, ignore_errors=True)
-    for words in (("--preset", "release"), ("--build", "--preset", "release", "--target", "package", "-j", host.compilers())):
+    targets = ("package", "portable-packages") if release == PORTABLE_FROM else ("package",)
+    builds = [("--build", "--preset", "release", "--target", target, "-j", host.compilers()) for target in targets]
+    for words in (("--preset", "release"), *builds):
         command = workshop.in_tree(release, ("build", "package"), "cmake", *words)
         if subprocess.run(command, env=os.environ | SHARED_CACHE, stdin=subprocess.DEVNULL, stdout=2).returncode != 0:
             raise LabError(f"cmake failed on {release}; its words are above")
-    return sorted(made.glob("*.deb"))
+    return made
 
 
 def _publish(made: list[Path], place: Path, release: str) -> None:

@@ -9,6 +9,8 @@ from pathlib import Path
 
 from . import packages, releases
 from .child import reading
+from .locking import one_at_a_time
+from .paths import CACHE
 from .say import LabError, say, tail
 
 # The mounts are in a namespace of the command's own and end with it. The root becomes a mount, too: `ip netns exec`
@@ -65,6 +67,16 @@ def bootstrap(release: str, included, work: Path) -> None:
     (work / "etc/apt/sources.list").write_text(releases.sources(release))
     shutil.copy("/etc/resolv.conf", work / "etc/resolv.conf")
     chroot(work, "apt-get", "-q", "-q", "update")
+
+
+def smallest(release: str) -> Path:
+    """A Debian as small as its container image. It is made once; change only an overlay of it."""
+    place = CACHE / "smallest" / release
+    with one_at_a_time(place.with_suffix(".lock"), f"making a small Debian {release}"):
+        if not place.exists():
+            bootstrap(release, (), place.with_suffix(".new"))
+            place.with_suffix(".new").rename(place)
+    return place
 
 
 def _settings_of_apt() -> list[str]:
