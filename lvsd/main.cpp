@@ -39,6 +39,7 @@ struct Arguments {
     bool print_schema = false;
     bool print_manual = false;
     bool clean_up = false;
+    bool supervise = false;
     std::uint32_t exabgp = 0;
     std::string print_interface;
     std::vector<std::string> import;
@@ -101,6 +102,8 @@ void declare(CLI::App& cli, Arguments& arguments) {
         ->type_name("HOST");
     cli.add_flag("--clean-up", arguments.clean_up,
                  "remove the virtual addresses that a killed lvsd left behind and exit");
+    cli.add_flag("--supervise", arguments.supervise,
+                 "run below a parent that restarts lvsd after a crash; the default as process 1");
     cli.add_option("--exabgp", arguments.exabgp, "as a process of ExaBGP: tell it the addresses in this routing table")
         ->type_name("TABLE")
         ->check(CLI::Range(1U, UINT32_MAX).description(""));
@@ -187,19 +190,7 @@ int become_importer(const Arguments& arguments) {
     return 1;
 }
 
-int run(const Arguments& arguments) {
-    if (!arguments.import.empty()) return become_importer(arguments);
-    if (arguments.print_schema) {
-        fmt::print("{}\n", lvs::config::json_schema(lvs::checkers::kinds()));
-        return 0;
-    }
-    if (arguments.print_manual) {
-        fmt::print("{}", lvs::config::manual(lvs::checkers::kinds()));
-        return 0;
-    }
-    if (!arguments.print_interface.empty()) return print_interface(arguments.print_interface);
-    if (arguments.clean_up) return lvs::director::clean_up(arguments.options);
-    if (arguments.exabgp != 0) return lvs::announce::run_exabgp(arguments.exabgp);
+int run_with_config(const Arguments& arguments) {
     auto loaded = lvs::director::load_at_start(arguments.options);
     if (!arguments.run_check.server.empty()) {
         if (loaded.config) return lvs::director::run_check(arguments.options, *loaded.config, arguments.run_check);
@@ -227,6 +218,25 @@ int run(const Arguments& arguments) {
         return check_status(arguments, loaded);
     }
     return run_daemon(arguments, std::move(loaded));
+}
+
+int run(const Arguments& arguments) {
+    if (!arguments.import.empty()) return become_importer(arguments);
+    if (arguments.print_schema) {
+        fmt::print("{}\n", lvs::config::json_schema(lvs::checkers::kinds()));
+        return 0;
+    }
+    if (arguments.print_manual) {
+        fmt::print("{}", lvs::config::manual(lvs::checkers::kinds()));
+        return 0;
+    }
+    if (!arguments.print_interface.empty()) return print_interface(arguments.print_interface);
+    if (arguments.clean_up) return lvs::director::clean_up(arguments.options);
+    if (arguments.exabgp != 0) return lvs::announce::run_exabgp(arguments.exabgp);
+    const bool is_daemon = !arguments.check && !arguments.print_effective && arguments.run_check.server.empty();
+    if (is_daemon && (arguments.supervise || ::getpid() == 1))
+        return lvs::director::supervise(arguments.options, [&arguments] { return run_with_config(arguments); });
+    return run_with_config(arguments);
 }
 
 // Reading a large table allocates and frees a hundred megabytes. With these limits malloc keeps freed memory, so the

@@ -78,8 +78,7 @@ public:
     int run(const Context& context) override {
         if (fetch_overview(context.source, {}))
             return report_failure("lvsd is running; stop it first: systemctl stop lvsd");
-        return run_program(context, force_ ? "force-restore" : "restore", "Restored",
-                           "Now start lvsd: systemctl enable --now lvsd");
+        return run_program(context, force_ ? "force-restore" : "restore", "Restored", "Now enable and start lvsd.");
     }
 
 private:

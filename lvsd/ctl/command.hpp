@@ -60,6 +60,7 @@ std::unique_ptr<Command> make_command() {
 [[nodiscard]] std::span<const CommandRow> change_commands();      // change.cpp
 [[nodiscard]] std::span<const CommandRow> config_commands();      // config_check.cpp
 [[nodiscard]] std::span<const CommandRow> doctor_commands();      // doctor_command.cpp
+[[nodiscard]] std::span<const CommandRow> health_commands();      // health.cpp
 [[nodiscard]] std::span<const CommandRow> trace_commands();       // trace_command.cpp
 [[nodiscard]] std::span<const CommandRow> top_commands();         // top_command.cpp
 [[nodiscard]] std::span<const CommandRow> switchover_commands();  // switchover.cpp

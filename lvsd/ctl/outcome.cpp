@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include <boost/json.hpp>
+#include "lvsd/runtime/advice.hpp"
 
 namespace lvs::ctl {
 namespace {
@@ -28,7 +29,7 @@ int report_json(std::string document) {
 }
 
 int report_failure(const std::string& text, int status) {
-    outcome().error = printable_lines(text);
+    outcome().error = printable_lines(for_this_host(text));
     fmt::print(stderr, "lvsctl: {}\n", *outcome().error);
     return status;
 }

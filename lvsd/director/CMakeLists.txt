@@ -23,7 +23,7 @@ target_link_libraries(lvs_director PUBLIC lvs_acme lvs_config lvs_engine lvs_sta
     lvs_firewall PRIVATE lvs_protobuf Boost::json)
 lvs_library(lvs_director_io io/change_backlog.cpp io/checker_status.cpp io/config_loader.cpp io/main_loop.cpp
     io/address_io.cpp io/file_io.cpp io/handoff_io.cpp io/ipvs_io.cpp io/link_io.cpp io/operator_io.cpp io/proxy_io.cpp
-    io/run.cpp io/status_publisher.cpp io/watchdog.cpp io/drivers/conflict_detector.cpp
+    io/capabilities.cpp io/run.cpp io/status_publisher.cpp io/watchdog.cpp io/drivers/conflict_detector.cpp
     tls/io/acme_client.cpp io/drivers/certificates.cpp io/drivers/checks.cpp io/drivers/checks_via_service.cpp
     io/drivers/config_file_watch.cpp io/drivers/conn_sync.cpp io/drivers/exports.cpp io/drivers/host.cpp
     io/drivers/kernel.cpp io/drivers/notifier.cpp io/drivers/peer_channel.cpp io/drivers/routers.cpp

@@ -8,6 +8,8 @@
 //   socket_address.hpp,
 //   socket_options.hpp   addresses, options and control messages of sockets
 //   supervisor.hpp       keeps a helper process alive and talks to it
+//   init.hpp             the parent of lvsd in a container
+//   advice.hpp           commands for people where there is no systemd
 //   shared_table.hpp     records in memory that outlives the process
 //   read_lease.hpp       whether a file is being written
 //   route.hpp            routes and forwarding of the kernel

@@ -15,6 +15,7 @@
 
 #include "lvsd/base/log.hpp"
 #include "lvsd/base/messages.hpp"
+#include "lvsd/runtime/init.hpp"
 #include "lvsd/runtime/line_queue.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
@@ -92,9 +93,11 @@ void ServiceManager::status(std::string_view text) {
 
 void ServiceManager::keep_alive() {
     notify("WATCHDOG=1");
+    send_sign_of_life();
 }
 
 std::optional<Duration> ServiceManager::watchdog_interval() {
+    if (has_init()) return std::chrono::seconds(2);
     std::uint64_t usec = 0;
     if (sd_watchdog_enabled(0, &usec) <= 0) return std::nullopt;
     return std::chrono::microseconds(usec / 2);

@@ -13,6 +13,7 @@
 #include "lvsd/ctl/doctor/doctor.hpp"
 #include "lvsd/ctl/lvsd_program.hpp"
 #include "lvsd/ctl/outcome.hpp"
+#include "lvsd/runtime/advice.hpp"
 
 namespace lvs::ctl {
 namespace {
@@ -62,7 +63,9 @@ public:
             facts.now = read_snapshot(context, facts.unreachable);
             if (auto events = past_events(context.source, kEvents)) facts.events = std::move(*events);
         }
-        const auto findings = diagnose(facts);
+        auto findings = diagnose(facts);
+        for (auto& finding : findings)
+            finding.command = for_this_host(std::move(finding.command));
         if (::geteuid() != 0) fmt::print(stderr, "lvsctl: only root can read the firewall, so it was not checked\n");
         const int printed = context.json ? report_json(findings_json(findings))
                                          : print_paged(findings_text(findings, view_of_terminal()), context.use_pager);

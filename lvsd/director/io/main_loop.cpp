@@ -18,6 +18,7 @@
 #include "lvsd/cluster/io/store_files.hpp"
 #include "lvsd/director/io/wall_time.hpp"
 #include "lvsd/preflight/io/host_facts.hpp"
+#include "lvsd/runtime/advice.hpp"
 
 namespace lvs::director {
 namespace {
@@ -43,6 +44,11 @@ std::string random_seed() {
 std::uint64_t machine_identity() {
     return hash_of(read_file("/etc/machine-id").value_or("") +
                    read_file("/sys/class/dmi/id/product_uuid").value_or(""));
+}
+
+void adapt_advice(state::Snapshot& snapshot) {
+    for (auto& alert : snapshot.daemon.alerts)
+        alert.command = for_this_host(std::move(alert.command));
 }
 
 bool has_many_routes(const model::Config& config) {
@@ -103,6 +109,7 @@ Result<void> MainLoop::open_bus(const model::Config& config) {
     first.server_traffic = readings_.server_traffic = config.metrics.server_traffic;
     first.daemon.hostname = readings_.daemon.hostname;
     state::sum_up(first, {state::Problem{state::Cause::starting}});
+    adapt_advice(first);
     operators_.show(std::make_shared<const state::Snapshot>(std::move(first)));
     return {};
 }
@@ -299,6 +306,7 @@ state::Snapshot MainLoop::read_status(Extent extent) {
     readings.has_former_proxy = proxy_.has_uncounted_former();
     auto out = director_->status(std::move(readings));
     if (!unicast.empty()) out.daemon.notes.push_back(std::move(unicast));
+    adapt_advice(out);
     return out;
 }
 

@@ -11,6 +11,7 @@
 #include "lvsd/base/log.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/cluster/io/bundle_files.hpp"
+#include "lvsd/director/io/capabilities.hpp"
 #include "lvsd/director/io/drivers/certificates.hpp"
 #include "lvsd/director/io/drivers/cluster_files.hpp"
 #include "lvsd/director/io/main_loop.hpp"
@@ -21,6 +22,7 @@
 #include "lvsd/proxy/io/certificate.hpp"
 #include "lvsd/proxy/io/server_tls.hpp"
 #include "lvsd/runtime/fd_link.hpp"
+#include "lvsd/runtime/init.hpp"
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/runtime/warden_link.hpp"
 #include "lvsd/warden/io/process.hpp"
@@ -148,6 +150,7 @@ PreflightReport run_preflight(const config::Loaded& loaded, const Options& optio
 }
 
 int run(const Options& options, config::Loaded loaded) {
+    if (!check_capabilities(*loaded.config)) return 1;
     asio::io_context loop(1);
     MainLoop main_loop(loop, options);
     if (const auto started = main_loop.start(std::move(loaded)); !started) {
@@ -178,6 +181,19 @@ int clean_up(const Options& options) {
             options.config_path + " cannot be loaded, so routes in the table of [announce] are not removed");
     const bool is_withdrawn = !config || warden::clear_routes({.table = config->announcing.table.value_or(0)});
     return cleared && is_withdrawn ? 0 : 1;
+}
+
+int supervise(const Options& options, const std::function<int()>& daemon) {
+    const auto call = [&options] { return call_warden(options.socket_path, std::chrono::seconds(5)); };
+    const auto give_up = [&] {
+        // The warden would die with the container. It closes the link when it has removed the addresses.
+        if (const auto warden = call(); warden && send_message(warden->link.get(), {&warden::kEndLease, 1}) > 0) {
+            char nothing = 0;
+            (void)::recv(warden->link.get(), &nothing, 1, 0);
+        }
+        (void)clean_up(options);
+    };
+    return run_init({.run = daemon, .awaits_restart = [&call] { return call().has_value(); }, .clean_up = give_up});
 }
 
 }  // namespace lvs::director

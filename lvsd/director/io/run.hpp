@@ -3,6 +3,7 @@
 // The entry points of lvsd: check a configuration, run the director (director.hpp), clean up after it.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -61,5 +62,9 @@ void report_failed_start(const Options& options);
 // that belong to them. Returns the exit status. While an lvsd is running, it changes nothing and returns 1. While
 // a warden waits for the next lvsd, it leaves all this to the warden and returns 0.
 [[nodiscard]] int clean_up(const Options& options);
+
+// Runs `daemon` in a child, and again after a crash (lvsd/runtime/init.hpp). It leaves no virtual address behind.
+// Returns the exit status, in the parent and in each child.
+[[nodiscard]] int supervise(const Options& options, const std::function<int()>& daemon);
 
 }  // namespace lvs::director

@@ -76,7 +76,8 @@ bool become(const std::string& user) {
     if (user.empty()) return true;
     const auto* entry = find_user(user);
     if (!entry) return false;
-    if (entry->pw_uid == geteuid() && entry->pw_gid == getegid() && geteuid() != 0) return true;
+    if (entry->pw_uid == geteuid() && entry->pw_gid == getegid())  // this needs no capability
+        return initgroups(entry->pw_name, entry->pw_gid) == 0 || errno == EPERM;
     return initgroups(entry->pw_name, entry->pw_gid) == 0 &&
            setresgid(entry->pw_gid, entry->pw_gid, entry->pw_gid) == 0 &&
            setresuid(entry->pw_uid, entry->pw_uid, entry->pw_uid) == 0;

@@ -23,6 +23,7 @@ CARRIED_OUT_BY = {
     "netns/checks/test_kubernetes_guide.py": "kubernetes",
     "netns/witness/test_witness.py": "witness",
     "release/test_ansible.py": "ansible",
+    "release/test_image.py": "containers",
 }
 
 

@@ -301,7 +301,7 @@ def test_lvsctl_says_how_when_nobody_answers(start_demo, bus, directory):
         done = demo.lvsctl(*way, "status")
         assert done.returncode == 1
         assert done.stdout == ""
-        assert "cannot reach lvsd" in done.stderr and "systemctl status lvsd" in done.stderr, done.stderr
+        assert "cannot reach lvsd" in done.stderr and "Is it running? Try: " in done.stderr, done.stderr
 
 
 def test_lvsctl_watch_on_the_bus_ends_with_lvsd(start_demo):

@@ -30,7 +30,7 @@ def test_the_other_director(pair):
     second.stop()
     find(first, "lvsd on lb-b was stopped")
     gone = find(second, "lvsd does not answer on this machine")
-    assert "systemctl start lvsd" in gone["command"]
+    assert "start lvsd" in gone["command"]
 
 
 def test_two_versions_of_vrrp(pair):

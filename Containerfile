@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# The image of lvsd: `podman build -t lvsd .` or `docker build -t lvsd -f Containerfile .`; see etc/doc/containers.md.
+ARG BASE=docker.io/library/debian:12-slim
+
+FROM $BASE AS build
+COPY . /lvsd
+RUN /lvsd/tests/lab packages --on bookworm /packages
+
+# If you have the package already: --build-context packages=build/apt/bookworm
+FROM scratch AS packages
+COPY --from=build /packages/bookworm/ /
+
+FROM $BASE
+COPY --from=packages /lvsd_*.deb /tmp/
+RUN apt-get update \
+    && apt-get install -y --no-install-recommends systemd-standalone-sysusers systemd-standalone-tmpfiles \
+        ca-certificates curl iproute2 ipvsadm nftables procps uacme /tmp/lvsd_*.deb \
+    && rm -rf /tmp/lvsd_*.deb /var/lib/apt/lists/*
+VOLUME /var/lib/lvsd
+HEALTHCHECK --interval=10s --timeout=5s --start-period=30s CMD ["lvsctl", "health"]
+ENTRYPOINT ["/usr/sbin/lvsd", "--supervise"]

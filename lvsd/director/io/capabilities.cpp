@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/io/capabilities.hpp"
+
+#include <fmt/core.h>
+#include <linux/capability.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <array>
+#include <string_view>
+
+#include "lvsd/base/log.hpp"
+#include "lvsd/base/messages.hpp"
+
+namespace lvs::director {
+namespace {
+
+struct Capability {
+    enum class For : std::uint8_t { routers, services, root };
+    unsigned number;  // below 32
+    std::string_view name;
+    For user;
+    std::string_view purpose;
+};
+
+constexpr std::string_view kOtherUsers = "to run health checks, the proxy and scripts as other users";
+constexpr std::array kCapabilities{
+    Capability{CAP_NET_ADMIN, "NET_ADMIN", Capability::For::routers, "for addresses and IPVS"},
+    Capability{CAP_NET_RAW, "NET_RAW", Capability::For::routers, "for VRRP, ARP and ICMP"},
+    Capability{CAP_NET_BIND_SERVICE, "NET_BIND_SERVICE", Capability::For::services, "to listen on ports below 1024"},
+    Capability{CAP_SETUID, "SETUID", Capability::For::root, kOtherUsers},
+    Capability{CAP_SETGID, "SETGID", Capability::For::root, kOtherUsers},
+    Capability{CAP_KILL, "KILL", Capability::For::root, "to end a worker or a script that hangs"},
+};
+
+}  // namespace
+
+bool check_capabilities(const model::Config& config) {
+    __user_cap_header_struct header{.version = _LINUX_CAPABILITY_VERSION_3, .pid = 0};
+    std::array<__user_cap_data_struct, 2> sets{};
+    if (::syscall(SYS_capget, &header, sets.data()) != 0) return true;
+    bool can_run = true;
+    for (const auto& each : kCapabilities) {
+        if ((sets[0].effective & (1U << each.number)) != 0) continue;
+        if (each.user == Capability::For::root && ::geteuid() != 0) continue;  // the workers keep lvsd's user
+        const bool is_fatal = each.user == Capability::For::routers && !config.routers.empty();
+        if (is_fatal) can_run = false;
+        log(is_fatal ? Level::error : Level::warning, ev::start,
+            fmt::format("lvsd lacks the capability CAP_{0}, which it needs {1}; a container gets it by --cap-add {0}",
+                        each.name, each.purpose));
+    }
+    return can_run;
+}
+
+}  // namespace lvs::director
