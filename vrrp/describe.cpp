@@ -152,6 +152,8 @@ std::string describe(const Event& event, const model::VirtualRouter* router) {
     switch (event.kind) {
         case Event::Kind::state:
             return std::string(to_string(event.reason));
+        case Event::Kind::contest:
+            return "may have had a second master";
         case Event::Kind::waiting:
             return describe_waiting(event.waiting, router);
         case Event::Kind::problem:

@@ -59,7 +59,8 @@ struct PeerAdvert {
 
 // An event of the VRRP service. All events form one sequence.
 struct Event {
-    enum class Kind : std::uint8_t { state, waiting, problem };
+    // contest: a master with `claim` has had a sign of another master. It comes at most once per second.
+    enum class Kind : std::uint8_t { state, waiting, problem, contest };
     Kind kind = Kind::state;
     std::uint64_t seq = 0;  // without gaps, unless the owner did not drain for kEventCapacity events
     lvs::Time time{};

@@ -376,8 +376,14 @@ void Machine::note_contest(Time now) {
 
 void Machine::announce_again(Time now) {
     if (state_ != State::master) return;
-    contested_ = true;
+    contested_ = has_new_contest_ = true;
     if (announce_step_ > config_.garp_repeat.count) start_announcing(now, 0);
+}
+
+bool Machine::take_contest(Time now) {
+    if (now < next_contest_ || !std::exchange(has_new_contest_, false)) return false;
+    next_contest_ = now + std::chrono::seconds(1);
+    return state_ == State::master;
 }
 
 // (6.4.3) Answers the lower master's advert at once, but at most twice per interval, so that a flood of adverts does

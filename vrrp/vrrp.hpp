@@ -489,7 +489,9 @@ public:
     explicit Machine(const Config& config);
 
     void handle(Time now, const Input& input, Effects& out);
-    void announce_again(Time now);         // there may have been a second master
+    void announce_again(Time now);  // there may have been a second master
+    // True if announce_again() has concerned this master since the last true; at most once per second.
+    [[nodiscard]] bool take_contest(Time now);
     void advance(Time now, Effects& out);  // does nothing before deadline()
     // Applies a reload. The state stays. A running timer changes only if its interval changed.
     void configure(Time now, const Config& config, Effects& out);
@@ -592,6 +594,8 @@ private:
     std::optional<Time> announce_at_;   // master only
     std::size_t announce_step_ = 0;     // the step announce_at_ belongs to
     bool contested_ = false;            // a second master was heard since the last announcement
+    bool has_new_contest_ = false;      // and since the last take_contest()
+    Time next_contest_{};
     Reason down_reason_ = Reason::master_down;
     std::optional<Time> lower_since_;  // backup: since when a lower master is heard
     Time last_sent_{};

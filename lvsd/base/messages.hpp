@@ -15,6 +15,7 @@ inline constexpr EventId reload_refused{"reload-refused", "5c0d2b8bb1a94d0f8f1d5
 inline constexpr EventId vrrp_state{"vrrp-state", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e05"};
 inline constexpr EventId vrrp_problem{"vrrp-problem", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e06"};
 inline constexpr EventId address_conflict{"address-conflict", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e68"};
+inline constexpr EventId claim{"claim", "3e9b71c4d05a4f68a2c7e41b8d6f9053"};
 inline constexpr EventId connections_reset{"connections-reset", "a86f03d95e1c47b2b4d7c20e9f3a6185"};
 inline constexpr EventId tracker_state{"tracker-state", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e65"};
 inline constexpr EventId self_check{"self-check", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e66"};

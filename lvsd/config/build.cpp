@@ -438,7 +438,9 @@ Draft build(const Value& root, std::span<const KindSpec> kinds, const ReadFile& 
         } else if (entry.key == "sync_group") {
             build_named(entry, out.sync_groups, report, build_sync_group);
         } else if (entry.key == "tracker") {
-            build_named(entry, out.trackers, report, build_tracker);
+            build_named(entry, out.trackers, report, [&](const std::string& name, const Value& value, Report&) {
+                return build_tracker(name, value, kinds, read_file, report);
+            });
         } else if (entry.key == "cluster") {
             build_cluster(entry, read_file, out, report);
         } else if (entry.key == "unsafe_import") {

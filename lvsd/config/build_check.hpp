@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Private to build.cpp: reads `check` and `checks`.
+// Private to build.cpp and build_router.cpp: reads `check` and `checks`.
 #pragma once
 
 #include <fmt/core.h>

@@ -6,7 +6,9 @@
 #include <algorithm>
 #include <array>
 
+#include "lvsd/config/build_check.hpp"
 #include "lvsd/config/value.hpp"
+#include "lvsd/model/networks.hpp"
 
 namespace lvs::config {
 namespace {
@@ -26,6 +28,10 @@ public:
         out_.router.name = name;
         out_.fields = read_object(&out_.router, model::router_members(), value, where_, report);
         check_command(out_.fields, "notify", out_.router.notify, report);
+        check_command(out_.fields, "claim", out_.router.claim, report);
+        if (out_.fields.given("claim_refresh") && !out_.fields.given("claim"))
+            report.add(out_.fields.place_of("claim_refresh"),
+                       "`claim_refresh` has no effect without `claim`; remove it");
     }
 
     RouterDraft build() {
@@ -95,11 +101,14 @@ void check_keys_of_kind(const TrackerDraft& draft, Report& report) {
     using Kind = Tracker::Kind;
     const auto only = [&](std::string_view key, std::initializer_list<Kind> kinds) {
         if (!draft.fields.given(key) || std::ranges::find(kinds, draft.tracker.kind) != kinds.end()) return;
+        const bool is_of_check = draft.tracker.kind == Kind::check && model::check_members().find(key) != nullptr;
         report.add(draft.fields.place_of(key),
-                   fmt::format("`{}` has no effect with `{}`; remove it", key, to_string(draft.tracker.kind)));
+                   fmt::format("`{}` has no effect with `{}`; {}", key, to_string(draft.tracker.kind),
+                               is_of_check ? "move it into the check" : "remove it"));
     };
     only("address", {Kind::interface});
-    only("interval", {Kind::script, Kind::process});
+    only("interval", {Kind::script, Kind::process, Kind::route});
+    only("table", {Kind::route});
     only("timeout", {Kind::script});
     only("user", {Kind::script});
     only("rise", {Kind::script});
@@ -116,7 +125,7 @@ void read_kind(TrackerDraft& out, std::string_view where, Report& report) {
     }
     if (given != 1)
         return report.add(fields.place, fmt::format("{} has {} of the keys `interface`, `file`, `process`, `script`, "
-                                                    "`service` and `router`, expected exactly one",
+                                                    "`check`, `route`, `service` and `router`, expected exactly one",
                                                     where, given));
     out.kind_known = fields.values.contains(to_string(out.tracker.kind));
     out.tracker.target = fields.get_or(to_string(out.tracker.kind), std::string());
@@ -129,6 +138,39 @@ void read_kind(TrackerDraft& out, std::string_view where, Report& report) {
     if (relative)
         report.add(fields.place_of(to_string(tracker.kind)),
                    fmt::format("`{}` is not an absolute path; begin it with \"/\"", to_string(tracker.kind)));
+}
+
+void read_tracked_route(TrackerDraft& out, Report& report) {
+    const auto to = destination(out.tracker.target, {});
+    if (to && model::network_of(to->address, to->length) == to->address)
+        out.tracker.route = *to;
+    else
+        report.add(out.fields.place_of("route"),
+                   fmt::format("`route` is {}, expected \"default\" or a network such as \"198.51.100.0/24\"",
+                               in_quotes(out.tracker.target)));
+}
+
+// There is no server and no service from which the check could inherit.
+void validate_tracked_check(const CheckDraft& draft, const KindSpec& kind, Report& report) {
+    const auto& check = draft.check;
+    if (kind.has_socket && !check.address) report.add(draft.place, "the check of a tracker needs an `address`");
+    if (kind.needs_port && !check.port) report.add(draft.place, "the check of a tracker needs a `port`");
+    if (check.via != model::Via::server) report.add(draft.place, "the check of a tracker has no service; remove `via`");
+    if (check.source && check.address && check.source->family() != check.address->family())
+        report.add(draft.place,
+                   fmt::format("`source` {} cannot reach {}, expected an {} address", to_string(*check.source),
+                               to_string(*check.address), to_string(check.address->family())));
+}
+
+void read_tracked_check(TrackerDraft& out, std::string_view where, std::span<const KindSpec> kinds,
+                        const ReadFile& read_file, Report& report) {
+    NamedFiles files(read_file);
+    const auto errors_before = report.count();
+    const auto drafts = CheckBuilder(kinds, files, report).read(out.fields, where);
+    if (report.count() != errors_before || !drafts || drafts->empty()) return;
+    out.tracker.check = drafts->front().check;
+    const auto kind = std::ranges::find(kinds, std::string_view(out.tracker.check.kind), &KindSpec::kind);
+    if (kind != kinds.end()) validate_tracked_check(drafts->front(), *kind, report);
 }
 
 }  // namespace
@@ -145,13 +187,16 @@ SyncGroupDraft build_sync_group(const std::string& name, const Value& value, Rep
     return out;
 }
 
-TrackerDraft build_tracker(const std::string& name, const Value& value, Report& report) {
+TrackerDraft build_tracker(const std::string& name, const Value& value, std::span<const KindSpec> kinds,
+                           const ReadFile& read_file, Report& report) {
     TrackerDraft out;
     const auto where = fmt::format("[tracker.{}]", name);
     auto& tracker = out.tracker;
     tracker.name = name;
     out.fields = read_object(&tracker, model::tracker_members(), value, where, report);
     read_kind(out, where, report);
+    if (tracker.kind == Tracker::Kind::route && out.kind_known) read_tracked_route(out, report);
+    if (tracker.kind == Tracker::Kind::check) read_tracked_check(out, where, kinds, read_file, report);
     return out;
 }
 

@@ -181,7 +181,7 @@ Settings settings_in(const VirtualRouter& router, Style style) {
 }
 
 std::string target_of(const Tracker& tracker, std::string_view key) {
-    if (key != to_string(tracker.kind)) return {};
+    if (key != to_string(tracker.kind) || tracker.kind == Tracker::Kind::check) return {};
     return tracker.kind == Tracker::Kind::script ? toml_list(tracker.script, toml_text) : toml_text(tracker.target);
 }
 
@@ -230,7 +230,7 @@ public:
             section({"sync_group", group.name}, model::sync_group_members(), &group);
         for (const auto& tracker : config.trackers)
             section({"tracker", tracker.name}, model::tracker_members(), &tracker,
-                    [&tracker](std::string_view key) { return target_of(tracker, key); });
+                    [this, &tracker](std::string_view key) { return part_of_tracker(tracker, key); });
         print_groups(config);
         for (const auto& service : config.services)
             print(service);
@@ -311,8 +311,7 @@ public:
         for (const auto& group : config.sync_groups)
             add_flat(out, "sync group " + group.name, model::sync_group_members(), &group);
         for (const auto& tracker : config.trackers)
-            add_flat(out, "tracker " + tracker.name, model::tracker_members(), &tracker,
-                     [&tracker](std::string_view key) { return target_of(tracker, key); });
+            add_flat(out, tracker);
         return out;
     }
 
@@ -335,7 +334,7 @@ public:
         for (auto tracker : config.trackers) {
             if (tracker.kind == Tracker::Kind::interface) tracker.target = kSomeInterface;
             each("tracker " + tracker.name, model::tracker_members(), &tracker,
-                 [&tracker](std::string_view key) { return target_of(tracker, key); });
+                 [this, &tracker](std::string_view key) { return part_of_tracker(tracker, key); });
         }
         for (const auto& service : config.services) {
             const auto name = "service " + service.name;
@@ -383,6 +382,23 @@ private:
                                        model::check_members().impact()};
             }
         }
+    }
+
+    // The keys of its check have their own audiences.
+    void add_flat(FlatSettings& out, const Tracker& tracker) {
+        const auto part = "tracker " + tracker.name;
+        add_flat(out, part, model::tracker_members(), &tracker,
+                 [&tracker](std::string_view key) { return target_of(tracker, key); });
+        if (tracker.kind != Tracker::Kind::check) return;
+        add_flat(out, " of " + part, std::vector{tracker.check});
+        auto& check = out["check of " + part];
+        check.impact = model::tracker_members().impact();
+        for (auto& [key, setting] : check.keys)
+            setting.impact = check.impact;
+    }
+
+    std::string part_of_tracker(const Tracker& tracker, std::string_view key) {
+        return key == "check" && tracker.kind == Tracker::Kind::check ? print(tracker.check) : target_of(tracker, key);
     }
 
     void each_server(const std::string& name, const VirtualService& service, const TakeSetting& take) {

@@ -136,7 +136,8 @@ std::span<const Section> sections() {
                 model::sync_group_members().keys()},
         Section{"tracker.NAME",
                 "A condition that virtual routers can depend on, in their `track`. It has exactly one of the keys "
-                "`interface`, `file`, `process`, `script`, `service` and `router`. The tracker is down until lvsd "
+                "`interface`, `file`, `process`, `script`, `check`, `route`, `service` and `router`. The tracker is "
+                "down until lvsd "
                 "knows its state.",
                 model::tracker_members().keys()},
         Section{"director.NAME", kDirectorDoc, director_keys()},

@@ -300,7 +300,8 @@ struct Draft {
 // build_router.cpp, validate_router.cpp
 [[nodiscard]] RouterDraft build_router(const std::string& name, const Value& value, Report& report);
 [[nodiscard]] SyncGroupDraft build_sync_group(const std::string& name, const Value& value, Report& report);
-[[nodiscard]] TrackerDraft build_tracker(const std::string& name, const Value& value, Report& report);
+[[nodiscard]] TrackerDraft build_tracker(const std::string& name, const Value& value, std::span<const KindSpec> kinds,
+                                         const ReadFile& read_file, Report& report);
 void validate_routers(const Draft& draft, Report& report);
 // witness.cpp
 void build_witness(const Value& value, const ReadFile& read_file, Draft& out, Report& report);

@@ -3,13 +3,14 @@ find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 lvs_apart(items.cpp)  # the other files must not see the templates of lvsd/cluster/schema.hpp
 lvs_library(lvs_director director.cpp full_nat.cpp handoff.cpp handoff_writer.cpp items.cpp lifecycle.cpp output.cpp
     addresses/address_conflicts.cpp addresses/announced_routes.cpp addresses/virtual_routers.cpp
-    addresses/moves.cpp addresses/witness_agent.cpp
+    addresses/claims.cpp addresses/moves.cpp addresses/witness_agent.cpp
     addresses/mastership.cpp addresses/neighbors.cpp addresses/router_groups.cpp
     cluster/choices.cpp cluster/cluster_agent.cpp cluster/cluster_requests.cpp cluster/server_orders.cpp
     cluster/primaries.cpp
     commands/commands.cpp commands/replies.cpp commands/server_commands.cpp
     config/former_addresses.cpp config/host_monitor.cpp config/host_names.cpp config/running_config.cpp
     health/health_monitor.cpp health/named_checks.cpp health/poller.cpp health/self_check.cpp health/source_checks.cpp
+    health/tracker_checks.cpp
     loop/loop.cpp
     proxy/outliers.cpp proxy/proxied_services.cpp proxy/proxy_writer.cpp
     reload/planner.cpp reload/reloader.cpp reload/rollouts.cpp
@@ -27,7 +28,7 @@ lvs_library(lvs_director_io io/change_backlog.cpp io/checker_status.cpp io/confi
     tls/io/acme_client.cpp io/drivers/certificates.cpp io/drivers/checks.cpp io/drivers/checks_via_service.cpp
     io/drivers/config_file_watch.cpp io/drivers/conn_sync.cpp io/drivers/exports.cpp io/drivers/host.cpp
     io/drivers/kernel.cpp io/drivers/notifier.cpp io/drivers/peer_channel.cpp io/drivers/routers.cpp
-    io/drivers/neighbor_prober.cpp io/drivers/obstacle_watch.cpp
+    io/drivers/claim_runner.cpp io/drivers/neighbor_prober.cpp io/drivers/obstacle_watch.cpp
     io/drivers/sessions.cpp io/drivers/stale_neighbors.cpp io/run_check.cpp
     io/drivers/cluster_files.cpp io/drivers/state_file.cpp io/drivers/trackers.cpp io/drivers/warden_client.cpp)
 target_link_libraries(lvs_director_io PUBLIC lvs_director lvs_metrics_io lvs_dbus lvs_runtime lvs_peers_io

@@ -61,6 +61,8 @@ struct DesiredRouters {
     std::set<std::string> held;  // routers that start as held
 };
 
+using ClaimRuns = std::map<ClaimId, runner::Command>;  // each runs once, and is killed if it leaves the map
+
 struct Probes {                                             // find out which neighbors answer
     std::map<std::string, std::set<IpAddress>> interfaces;  // with the hints of other directors
     std::set<IpAddress> directors;                          // their own and their virtual addresses
@@ -105,13 +107,14 @@ struct Desired {
     Versioned<std::vector<std::string>> ticket_secrets;
     Versioned<proxy::Moves> moves;
     Versioned<DesiredRouters> routers;                                // from `serving` on
-    Versioned<std::map<std::string, model::TrackerResult>> trackers;  // for services and the self-check
+    Versioned<std::map<std::string, model::TrackerResult>> trackers;  // for services, checks and the self-check
     Versioned<std::set<std::string>> masters;                         // routers that are master of IPv4 here
     Versioned<announce::Exports> exports;
     Versioned<std::vector<peers::Choice>> choices;        // for the cluster link
     Versioned<std::vector<peers::Stance>> stances;        // likewise
     Versioned<std::map<std::string, vrrp::Veto>> vetoes;  // by router; they count from the step that has set them
     Versioned<Probes> probes;
+    Versioned<ClaimRuns> claims;
     Versioned<std::optional<model::Grants>> grants;  // absent: there is no witness
     Versioned<bool> can_get_grants{true};            // or it needs none
     Versioned<std::optional<warden::WardenConfig>> warden;

@@ -86,12 +86,17 @@ void Director::route(Time now, Input& input) {
         [&](ConnectionsFailed& failed) { health_.on_failures(now, failed); },
         [&](KernelRead& read) { poller_.on_kernel(now, read); },
         [&](SessionsListed&) { table_.on_listed(); },
-        [&](vrrp::Event& event) { routers_.on_event(now, event); },
+        [&](vrrp::Event& event) {
+            claims_.on_event(event);
+            if (event.kind != vrrp::Event::Kind::contest) routers_.on_event(now, event);
+        },
+        [&](ClaimEnded& ended) { claims_.on_end(now, ended); },
         [&](RoleRead& role) { routers_.on_role(now, role); },
         [&](RoutersRead& read) { mastership_.on_routers(std::move(read)); },
         [&](ReachRead& read) { mastership_.on_reach(std::move(read)); },
         [&](peers::Partners& partners) {
             witness_.on_partners(partners);
+            claims_.on_partners(partners);
             mastership_.on_partners(std::move(partners));
         },
         [&](model::Demand& demand) { witness_.on_demand(now, std::move(demand)); },
@@ -180,6 +185,7 @@ void Director::derive(Time now, const Observed& observed) {
         table_.derive();
         health_.derive(now, observed);
         routes_.derive(now, observed);
+        claims_.derive(now);  // first, so that it begins one step after the routers
         routers_.derive(cluster_.is_stale());
         mastership_.set_behind(cluster_.is_stale().value);
         mastership_.set_other_members(cluster_.other_members());

@@ -13,7 +13,7 @@
 //   commands/    the operator's commands, and their replies
 //   cluster/     the replica, the history, and the state that the directors agree on
 //   health/      checks, the self-check, trackers and polling
-//   addresses/   virtual routers, the agreement on their master, and announced routes
+//   addresses/   virtual routers, the agreement on their master, claims, and announced routes
 //   table/       the IPVS table
 //   proxy/       the routes and pools of lvsd-proxy
 //   tls/         certificates and ticket keys
@@ -29,6 +29,7 @@
 #include <utility>
 #include <vector>
 
+#include "lvsd/director/addresses/claims.hpp"
 #include "lvsd/director/addresses/mastership.hpp"
 #include "lvsd/director/commands/commands.hpp"
 #include "lvsd/director/health/health_monitor.hpp"
@@ -80,14 +81,15 @@ private:
     ProxyWriter proxy_{config_, tls_.state(), poller_.outliers(), out_};
     Mastership mastership_{start_.id, config_, out_};
     VirtualRouters routers_{config_, cluster_.replica(), mastership_, handoff_, out_};
+    Claims claims_{config_, out_};
     AnnouncedRoutes routes_;
     WitnessAgent witness_{config_, cluster_.replica(), handoff_, out_};
     Reloader reloader_{config_, host_, cluster_, tls_, health_.self_check(), lifecycle_, out_};
     Commands commands_{config_, cluster_, handoff_, reloader_, routers_, routes_, witness_, tls_, out_};
     // In the order of their problems in the status.
-    const std::vector<Part*> parts_{&tls_,     &lifecycle_, &handoff_,  &health_,    &config_, &routers_,
-                                    &cluster_, &host_,      &poller_,   &table_,     &proxy_,  &routes_,
-                                    &witness_, &reloader_,  &commands_, &mastership_};
+    const std::vector<Part*> parts_{&tls_,     &lifecycle_, &handoff_,  &health_,     &config_, &routers_,
+                                    &cluster_, &host_,      &poller_,   &table_,      &proxy_,  &routes_,
+                                    &witness_, &reloader_,  &commands_, &mastership_, &claims_};
 
     std::uint64_t visible_inputs_ = 0, internal_inputs_ = 0;  // how many have come
     LastSeen stepped_;  // as the last step began, so a step that changes the status is followed by another one

@@ -135,12 +135,17 @@ struct ConnectionsSent {  // answers SendConnections
     RequestId id{};
     std::string error;  // why a failover would break connections; empty: it would not
 };
+enum class ClaimId : std::uint64_t {};  // one run of a router's `claim`
+struct ClaimEnded {                     // answers Desired::claims
+    ClaimId id{};
+    runner::CommandEnd end;
+};
 struct SessionsListed {};  // answers ListSessions
 using Input =
     std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
                  ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead, RoutersRead,
                  ReachRead, peers::Partners, Stored, ConnectionsSent, SessionsListed, cluster::LinkEvent, FilesWritten,
-                 ClusterStored, AcmeReported, model::Demand, peers::Ballot, witness::Answer>;
+                 ClusterStored, AcmeReported, model::Demand, peers::Ballot, witness::Answer, ClaimEnded>;
 
 // The drivers have seen the Desired of the last step, and may still be working on it.
 struct Observed {

@@ -101,6 +101,9 @@ struct Programs {
 void add_program(Programs& programs, std::string when, const Statement& statement, const Globals& globals,
                  const Scope& scope);
 
+// Makes `claim` of the program for "contest", and takes the program for "master" if it is the same.
+void settle_claim(Programs& programs, model::VirtualRouter& router, const Globals& globals, const Scope& scope);
+
 // TYPE and NAME for the generic `notify` program, which gets the arguments TYPE NAME STATE PRIORITY.
 struct NotifyName {
     std::string type;  // "INSTANCE", "GROUP"

@@ -124,6 +124,24 @@ void add_program(Programs& programs, std::string when, const Statement& statemen
     programs.list.push_back({std::move(when), std::move(*argv), std::move(user), {}});
 }
 
+void settle_claim(Programs& programs, model::VirtualRouter& router, const Globals& globals, const Scope& scope) {
+    const auto contest = std::ranges::find(programs.list, "contest", &Programs::Program::when);
+    if (contest == programs.list.end()) return;
+    const auto command = command_of(*contest, globals);
+    router.claim_refresh = {};
+    if (command != commands_when(programs, "master", globals)) {
+        router.claim = {"/bin/sh", "-c", case_of("$LVSD_REASON", {{"other-master", command + " || true"}})};
+        return scope.note({},
+                          "notify_master_rx_lower_pri: it runs after any sign of another master, also after a "
+                          "preemption. For the address of a cloud see cloud.md");
+    }
+    router.claim = command == shell_command(contest->argv) ? contest->argv : Words{"/bin/sh", "-c", command};
+    std::erase_if(programs.list, [](const auto& each) { return each.when == "master"; });
+    scope.note({},
+               "notify_master and notify_master_rx_lower_pri: lvsd also runs it after a restart, once more to confirm, "
+               "and until it exits with 0; see cloud.md");
+}
+
 std::string router_script(const Programs& programs, const NotifyName& name, const Globals& globals) {
     std::vector<std::pair<std::string, std::string>> branches;
     for (const auto& [when, word] : kStates) {
@@ -156,7 +174,7 @@ void lift_sandbox(Draft& draft) {
     auto& config = draft.config;
     bool has_scripts = std::ranges::any_of(config.trackers, [](const auto& each) { return !each.script.empty(); });
     for (const auto& router : config.routers)
-        has_scripts |= !router.notify.empty();
+        has_scripts |= !router.notify.empty() || !router.claim.empty();
     for (const auto& service : config.services) {
         has_scripts |= !service.notify.empty();
         for (const auto& server : service.servers)

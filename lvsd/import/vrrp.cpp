@@ -115,6 +115,9 @@ private:
         out.garp_refresh = globals_.garp_refresh;
         auto handlers = instance_handlers(out);
         handlers.merge(shared_handlers(out.programs, out.uses, out.alerts, out.scope));
+        handlers.emplace("notify_master_rx_lower_pri", [&](const Statement& s) {
+            add_program(out.programs, "contest", s, globals_, out.scope.at("claim"));
+        });
         each_statement(block_of(statement, out.scope), Block::instance, handlers, out.scope);
         if (out.vrid) return void(by_name_.emplace(statement.peek(), &out));
         out.scope.leave_out(statement, "it has no virtual_router_id from 1 to 255");
@@ -364,6 +367,8 @@ private:
             else if (use.weight.value > 0 && !use.weight.is_reverse &&
                      router.priority.value() < 254)  // as while HAProxy ran
                 router.priority = Priority::make(std::min(router.priority.value() + use.weight.value, 254)).value();
+        settle_claim(instance.programs, router, globals_, instance.scope.at("claim"));
+        if (!router.claim.empty()) use_notify(draft_, globals_, {"vrrp-state"});
         auto script = router_script(instance.programs, {"INSTANCE", instance.statement.peek()}, globals_);
         script += (script.empty() || instance.group_script.empty() ? "" : "; ") + instance.group_script;
         if (!script.empty()) {

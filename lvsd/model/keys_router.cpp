@@ -11,14 +11,20 @@ constexpr std::int64_t kMaxTable = 0xffffffff;
 bool preempts(const VirtualRouter& router) {
     return router.preempt;
 }
+bool has_claim(const VirtualRouter& router) {
+    return !router.claim.empty();
+}
 bool is_version_3(const VirtualRouter& router) {
     return router.version == 3;
 }
 bool is_script(const Tracker& tracker) {
     return tracker.kind == TrackerKind::script;
 }
+bool is_route(const Tracker& tracker) {
+    return tracker.kind == TrackerKind::route;
+}
 bool is_polled(const Tracker& tracker) {
-    return is_script(tracker) || tracker.kind == TrackerKind::process;
+    return is_script(tracker) || is_route(tracker) || tracker.kind == TrackerKind::process;
 }
 
 constexpr std::array kRouter{
@@ -96,16 +102,17 @@ constexpr std::array kRouter{
          .doc = "IPv4 and IPv6 have separate elections. With `together` the router is master for both families or for "
                 "none. With `independent` each family has its own master.",
          .example = R"("independent")"}),
-    plain_key({.key = "addresses",
-               .type = ValueType::items,
-               .required = true,
-               .min = 0,
-               .max = 255,
-               .doc = "The virtual addresses of the router, each with its prefix length. The master has them. IPv4 and "
-                      "IPv6 can be mixed. With `[]` the router has only `notify`, which moves an address of a cloud, "
-                      "for example.",
-               .example = R"(["192.0.2.10/24", "2001:db8::10/64"])",
-               .items = "address"}),
+    plain_key(
+        {.key = "addresses",
+         .type = ValueType::items,
+         .required = true,
+         .min = 0,
+         .max = 255,
+         .doc = "The virtual addresses of the router, each with its prefix length. The master has them. IPv4 and "
+                "IPv6 can be mixed. With `[]` the router has only its programs: `claim` moves an address of a cloud, "
+                "for example.",
+         .example = R"(["192.0.2.10/24", "2001:db8::10/64"])",
+         .items = "address"}),
     plain_key({.key = "excluded_addresses",
                .type = ValueType::items,
                .min = 0,
@@ -204,6 +211,24 @@ constexpr std::array kRouter{
                      .doc = "The absolute path of a program, and its arguments. It runs for events of this virtual "
                             "router that are in `events` of [notify], one after the other, in order.",
                      .example = R"(["/usr/local/bin/router-changed"])"})),
+    local(member<&VirtualRouter::claim>(
+        {.key = "claim",
+         .min = 1,
+         .max = 64,
+         .doc =
+             "The absolute path of a program that makes a cloud's floating address point to this director, and its "
+             "arguments. The master runs it when it takes over or restarts, and after any sign of another master. It "
+             "repeats the program until it exits with status 0, and has the alert `claim` meanwhile. A second run must "
+             "do no harm. It has `user` and `timeout` of [notify], and the variables LVSD_ROUTER, LVSD_INTERFACE, "
+             "LVSD_ADDRESSES and LVSD_REASON. With both address families, the master of IPv4 runs it.",
+         .example = R"(["/usr/local/bin/claim-address"])"})),
+    with_impact(Impact::none, only_where<VirtualRouter, has_claim>(member<&VirtualRouter::claim_refresh>(
+                                  {.key = "claim_refresh",
+                                   .min = 0,
+                                   .max = 24 * kHour,
+                                   .doc = "The master runs `claim` again this long after a success, because a director "
+                                          "can take the address and fail without a sign. 0: never.",
+                                   .example = R"("5m")"}))),
     local(member<&VirtualRouter::source4>({.key = "source4",
                                            .doc = "The source address of IPv4 adverts.",
                                            .example = R"("192.0.2.2")",
@@ -426,13 +451,36 @@ constexpr std::array kTracker{
                .doc = "Up while this virtual router is master on this director.",
                .example = R"("other")",
                .chars = kNameChars}),
-    only_where<Tracker, is_polled>(member<&Tracker::interval>(
-        {.key = "interval",
-         .min = 10 * kMs,
-         .max = kHour,
-         .doc = "For `script`: the time from the start of one run to the start of the next. For `process`: how often "
-                "lvsd looks for a missing process. It notices the end of a process at once.",
-         .example = R"("500ms")"})),
+    plain_key({.key = "check",
+               .shown_to = Audience::everybody,
+               .type = ValueType::check,
+               .doc = "Up while this health check passes. It can be of any kind, and has its own `address`, `port`, "
+                      "`interval`, `rise` and `fall`.",
+               .example = R"({ kind = "tcp", address = "192.0.2.1", port = 179 })"}),
+    plain_key(
+        {.key = "route",
+         .shown_to = Audience::everybody,
+         .type = ValueType::string,
+         .min = 1,
+         .max = 49,
+         .doc = "Up while the kernel has a route to exactly this prefix, with a next hop that has carrier. \"default\" "
+                "is \"0.0.0.0/0\". Routes of the types blackhole, unreachable and prohibit do not count.",
+         .example = R"("198.51.100.0/24")"}),
+    only_where<Tracker, is_route>(
+        member<&Tracker::table>({.key = "table",
+                                 .min = 1,
+                                 .max = kMaxTable,
+                                 .doc = "For `route`: the routing table; 254 is the main one. lvsd reads the whole "
+                                        "table at every `interval`, so prefer a small one.",
+                                 .example = "113"})),
+    only_where<Tracker, is_polled>(
+        member<&Tracker::interval>({.key = "interval",
+                                    .min = 10 * kMs,
+                                    .max = kHour,
+                                    .doc = "For `script` and `route`: the time from the start of one run to the start "
+                                           "of the next. For `process`: how often "
+                                           "lvsd looks for a missing process. It notices the end of a process at once.",
+                                    .example = R"("500ms")"})),
     only_where<Tracker, is_script>(
         member<&Tracker::timeout>({.key = "timeout",
                                    .min = kMs,

@@ -17,6 +17,7 @@
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/schema.hpp"
+#include "lvsd/model/check.hpp"
 #include "lvsd/model/data_plane.hpp"
 #include "lvsd/model/proxy.hpp"
 #include "lvsd/model/route_match.hpp"
@@ -26,28 +27,6 @@
 namespace lvs::model {
 
 // ---- checks -----------------------------------------------------------------------------------------------
-
-enum class CheckId : std::uint32_t {};  // chosen by the code that requests the check
-
-struct Check {
-    std::string kind{};  // "tcp", "http"; one of the KindSpecs the checkers publish
-    Duration interval = std::chrono::seconds(2);
-    Duration timeout = std::chrono::seconds(1);  // one absolute deadline for the whole check
-    std::uint32_t rise = 2;                      // successes in a row before a server counts as up
-    std::uint32_t fall = 3;                      // failures in a row before it counts as down
-    std::optional<IpAddress> address{};          // check another address than the server's
-    std::optional<std::uint16_t> port{};         // check another port than the server's
-    Duration fast_interval{};                    // while results contradict the state; 0 = interval
-    Duration jitter{};                           // each run starts up to this much later
-    Health start = Health::unknown;              // until there are results; unknown: the first one decides
-    std::optional<IpAddress> source{};           // source address of the check's packets
-    std::string interface {};                    // the check uses only this interface; empty = any
-    std::optional<Fwmark> fwmark{};              // firewall mark of the check's packets
-    Via via = Via::server;
-    std::optional<ProxyProtocol> proxy_protocol{};  // the header that its connections begin with; absent: the service's
-    Params params{};                                // the kind's own keys
-    friend std::strong_ordering operator<=>(const Check&, const Check&) = default;
-};
 
 // The number of firewall marks, from `check_mark` on, that are reserved for checks through services.
 inline constexpr std::uint32_t kCheckMarks = 1U << 20U;
@@ -299,8 +278,9 @@ struct Config {
     friend bool operator==(const Config&, const Config&) = default;
 };
 
-// Whether any server has a health check.
+// Whether any server or tracker has a health check.
 [[nodiscard]] inline bool has_checks(const Config& config) {
+    if (std::ranges::count(config.trackers, TrackerKind::check, &Tracker::kind) != 0) return true;
     const auto checked = [](const RealServer& server) { return !server.checks.empty(); };
     return std::ranges::any_of(config.services, [&checked](const VirtualService& service) {
         return std::ranges::any_of(service.servers, checked) ||

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/model/check.hpp"
 #include "lvsd/model/witness.hpp"
 #include "lvsd/model/words.hpp"
 
@@ -68,7 +69,7 @@ struct Track {
 };
 
 // A virtual router can have IPv4 and IPv6 addresses. RFC 9568 has a separate election for each family. Without
-// addresses there is one election, and the notify program does what a new master needs.
+// addresses there is one election, and `claim` or `notify` does what a new master needs.
 struct VirtualRouter {
     std::string name;
     std::string interface;
@@ -95,6 +96,8 @@ struct VirtualRouter {
     Duration garp_refresh = std::chrono::seconds(60);  // 0: never
     std::optional<IpAddress> source4;                  // source of IPv4 adverts; default: the interface's first address
     std::optional<IpAddress> source6;  // source of IPv6 adverts; default: the interface's link-local address
+    std::vector<std::string> claim{};  // argv of a program that makes a floating address point here; empty: none
+    Duration claim_refresh = std::chrono::minutes(1);  // 0: never
     friend bool operator==(const VirtualRouter&, const VirtualRouter&) = default;
 };
 
@@ -118,15 +121,18 @@ struct Tracker {
     using Kind = TrackerKind;
     std::string name;
     Kind kind = Kind::interface;
-    std::string target;                           // interface, path, process name, or the name of a service or router
+    std::string target;                           // interface, path, process, route, service or router
     std::optional<IpAddress> address;             // interface: has this address
     std::vector<std::string> script;              // program and arguments
     std::string user;                             // script; empty: Global::checker_user
-    Duration interval = std::chrono::seconds(1);  // script, process
+    Duration interval = std::chrono::seconds(1);  // script, process, route
     Duration timeout = std::chrono::seconds(1);   // script
     std::uint32_t rise = 1, fall = 1;             // script
     bool invert = false;
     Duration up_delay{0}, down_delay{0};
+    Check check{};
+    Prefix route{};             // `target` as a prefix
+    std::uint32_t table = 254;  // route
     friend bool operator==(const Tracker&, const Tracker&) = default;
 };
 

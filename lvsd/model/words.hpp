@@ -211,11 +211,12 @@ constexpr auto& words(Families) {
     return kFamilyModes;
 }
 
-enum class TrackerKind : std::uint8_t { interface, file, process, script, service, router };
+enum class TrackerKind : std::uint8_t { interface, file, process, script, service, router, check, route };
 inline constexpr std::array kTrackerKinds{
     Word{TrackerKind::interface, "interface"}, Word{TrackerKind::file, "file"},
     Word{TrackerKind::process, "process"},     Word{TrackerKind::script, "script"},
-    Word{TrackerKind::service, "service"},     Word{TrackerKind::router, "router"}};
+    Word{TrackerKind::service, "service"},     Word{TrackerKind::router, "router"},
+    Word{TrackerKind::check, "check"},         Word{TrackerKind::route, "route"}};
 constexpr auto& words(TrackerKind) {
     return kTrackerKinds;
 }

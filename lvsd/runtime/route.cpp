@@ -9,6 +9,7 @@
 #include <netlink/msg.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <filesystem>
 #include <fstream>
 
@@ -60,6 +61,17 @@ std::optional<Route> ask_for_route(const IpAddress& address) {
     return out;
 }
 
+// The kernel sets these flags on a route if all its next hops have them. IPv6 sets them only on the next hops.
+bool can_forward(rtnl_route* route) {
+    constexpr unsigned kUnusable = RTNH_F_DEAD | RTNH_F_LINKDOWN;
+    const auto type = rtnl_route_get_type(route);
+    if ((type != RTN_UNICAST && type != RTN_LOCAL) || (rtnl_route_get_flags(route) & kUnusable) != 0) return false;
+    const int hops = rtnl_route_get_nnexthops(route);
+    for (int i = 0; i < hops; ++i)
+        if ((rtnl_route_nh_get_flags(rtnl_route_nexthop_n(route, i)) & kUnusable) == 0) return true;
+    return hops == 0;  // it names a nexthop object
+}
+
 bool is_on(const std::string& path) {
     const auto text = read_file(path);
     return text && text->starts_with('1');
@@ -84,6 +96,27 @@ std::optional<NextHop> next_hop_to(const IpAddress& address) {
     if (const auto entry = find_route(gateway.value_or(address), RTM_F_FIB_MATCH))
         out.link_length = static_cast<std::uint8_t>(nl_addr_get_prefixlen(rtnl_route_get_dst(entry.get())));
     return out;
+}
+
+Result<bool> has_route(const Prefix& to, std::uint32_t table) {
+    netlink::Socket socket;
+    if (const auto opened = socket.open({.timeout = std::chrono::seconds(5), .strict = true}); !opened)
+        return std::unexpected(opened.error());
+    rtmsg header{};
+    header.rtm_family = to.address.is_v4() ? AF_INET : AF_INET6;
+    const auto request = netlink::make_message(RTM_GETROUTE, NLM_F_DUMP, header);
+    nla_put_u32(request.get(), RTA_TABLE, table);
+    bool is_found = false;
+    const auto answer = socket.request(netlink::bytes_of(request), [&](nlmsghdr& message) {
+        const auto& entry = *static_cast<const rtmsg*>(nlmsg_data(&message));
+        if (is_found || entry.rtm_family != header.rtm_family || entry.rtm_dst_len != to.length) return;
+        const auto route = netlink::parse_route(message);
+        if (!route || rtnl_route_get_table(route.get()) != table || !can_forward(route.get())) return;
+        is_found = to.length == 0 || netlink::ip_address_of(rtnl_route_get_dst(route.get())) == to.address;
+    });
+    const bool has_failed = answer.error != 0 && answer.error != ENOENT;  // ENOENT: the table has never had a route
+    if (has_failed && !is_found) return fail_errno(answer.error, "read the routing table");
+    return is_found;
 }
 
 bool remove_neighbors(const std::set<IpAddress>& addresses) {

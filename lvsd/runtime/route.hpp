@@ -30,6 +30,8 @@ struct NextHop {
 [[nodiscard]] std::optional<NextHop> next_hop_to(const IpAddress& address);
 // Whether an interface has the address, or a route of type "local" covers it. IPv4 and IPv6.
 [[nodiscard]] bool is_local_address(const IpAddress& address);
+// Whether the table has a route to exactly `to`, with a next hop that can send. It reads the whole table, so it can block.
+[[nodiscard]] Result<bool> has_route(const Prefix& to, std::uint32_t table);
 // Removes the learned entries of these addresses from the neighbour cache. False: it cannot be read. The call can block.
 bool remove_neighbors(const std::set<IpAddress>& addresses);
 

@@ -37,7 +37,9 @@ enum class Cause : std::uint8_t {
     source_blocked,
     router_refused,
     address_conflict,
+    claim,  // subject: the router
     tracker_script,
+    tracker_check,  // subject: the tracker
     announce,
     module_load,
     sysctl,

@@ -90,6 +90,7 @@ void print(const Event& event) {
             fmt::print("{}state{}{} {} {}\n", head, who, to_string(event.from), to_string(event.to),
                        to_string(event.reason));
             return;
+        case Event::Kind::contest:  // these routers have no `claim`
         case Event::Kind::waiting:
             fmt::print("{}waiting{}{}\n", head, who, to_string(event.waiting));
             return;

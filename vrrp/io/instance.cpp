@@ -248,6 +248,8 @@ void Instance::perform(Time now) {
     effects_.clear();
     for (const auto& effect : effects)
         std::visit([&](const auto& one) { on(now, one); }, effect);
+    if (core_.machine.take_contest(now) && !core_.router.claim.empty())
+        core_.host.emit({.kind = Event::Kind::contest, .router = core_.id, .time = now, .family = core_.family});
     if (core_.machine.needs_grant()) addresses_.remove_strays(now);
     if (!core_.machine.gets_vetoes() && !core_.machine.needs_grant()) return;
     const auto situation = core_.machine.situation();

@@ -10,6 +10,7 @@
 namespace lvs::director {
 
 void HealthMonitor::on_result(Time now, const CheckResult& result) {
+    if (tracked_.on_result(result)) return;
     // A check with `via` may have failed because another program removed its IPVS entry. Verify the entry now.
     if (const auto* check = engine_.check(result.id); check != nullptr && check->via_mark && !result.verdict.up)
         out_.add(ReadServices{{ipvs::FwmarkKey{check->target.address.family(), check->via_mark->mark}}});
@@ -18,10 +19,12 @@ void HealthMonitor::on_result(Time now, const CheckResult& result) {
 }
 
 void HealthMonitor::on_skipped(const CheckSkipped& check) {
+    if (tracked_.on_skipped(check)) return;
     if (!sources_.on_run(check.id, false)) skipped_.on_skipped(engine_, check.id, check.reason);
 }
 
 void HealthMonitor::on_run(Time now, const CheckRun& run) {
+    if (tracked_.on_run(run.id)) return;
     if (sources_.on_run(run.id, run.condition == model::ServerCondition::blocked)) return;
     if (run.confirmed) engine_.on_reason(run.id, run.confirmed->up, run.confirmed->reason);
     engine_.on_run(now, run.id, run.run, out_.changes());
@@ -37,7 +40,9 @@ void HealthMonitor::on_failures(Time now, const ConnectionsFailed& failed) {
 
 void HealthMonitor::derive(Time now, const Observed& observed) {
     if (resolution_.catch_up(config_.resolutions())) {
-        desired_.checks.replace(sources_.configure(engine_, config_.resolution().full_nat.source_nat));
+        auto checks = sources_.configure(engine_, config_.resolution().full_nat.source_nat);
+        tracked_.configure(engine_.config().trackers, checks);
+        desired_.checks.replace(std::move(checks));
         self_check_.configure(engine_.config(), host_.facts().full_nat.is_stock());
         skipped_.forget_removed(engine_);
     }
@@ -79,6 +84,7 @@ void HealthMonitor::derive_trackers() {
     std::map<std::string, model::TrackerResult> results;
     results[kBalancing] = {.good = self_check_.why().empty(), .why = self_check_.why()};
     for (const auto& tracker : engine_.config().trackers) {
+        if (const auto result = tracked_.result_of(tracker)) results[tracker.name] = *result;
         const auto* service = tracker.kind == model::Tracker::Kind::service ? engine_.service(tracker.target) : nullptr;
         if (service == nullptr) continue;
         const auto is_starting = [](const auto& server) { return server.state == engine::ServerState::starting; };
@@ -99,6 +105,7 @@ void HealthMonitor::describe(Readings& readings) const {
     readings.daemon.self_check_error = self_check_.why();
     add_error(readings.problems, state::Cause::check_skipped, skipped_.failure());
     sources_.add_problems(readings.problems);
+    tracked_.add_problems(readings.problems);
     readings.obstacles = &host_.facts().obstacles;
     for (const auto& [service, obstacle] : host_.facts().obstacles) {
         if (engine_.service(service) == nullptr) continue;

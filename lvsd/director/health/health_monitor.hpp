@@ -9,6 +9,7 @@
 #include "lvsd/director/config/running_config.hpp"
 #include "lvsd/director/health/self_check.hpp"
 #include "lvsd/director/health/source_checks.hpp"
+#include "lvsd/director/health/tracker_checks.hpp"
 
 namespace lvs::director {
 
@@ -27,7 +28,7 @@ public:
 
     void describe(Readings& readings) const override;
     [[nodiscard]] std::uint64_t generation() const override {
-        return skipped_.generation() + sources_.generation() + desired_.trackers.generation;
+        return skipped_.generation() + sources_.generation() + tracked_.generation() + desired_.trackers.generation;
     }
 
 private:
@@ -46,6 +47,7 @@ private:
     SelfCheck self_check_;
     SkippedChecks skipped_;
     SourceChecks sources_;
+    TrackerChecks tracked_;
     std::string certificate_error_;
     LastSeen resolution_, certificates_;
 };

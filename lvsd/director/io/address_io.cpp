@@ -22,7 +22,8 @@ AddressIo::AddressIo(asio::io_context& loop, const Options& options, warden::Han
                 .on_change = [this] { on_routers_changed(); }}),
       conflicts_(loop, callbacks.emit, [this](const std::string& router) { routers_.send_garp(router); }),
       exports_(loop, callbacks.emit),
-      prober_(loop, callbacks.handle) {}
+      prober_(loop, callbacks.handle),
+      claims_(loop, options.runner_path, callbacks.handle) {}
 
 Result<void> AddressIo::start(const model::Config& config) {
     if (store_.is_pending()) return {};
@@ -88,6 +89,7 @@ void AddressIo::read_situations() {
 
 void AddressIo::stop_routers() {
     routers_.stop();
+    claims_.stop();
     prober_.reconcile({});
 }
 
@@ -122,6 +124,8 @@ void AddressIo::add_problems(state::Problems& out) const {
     using state::Cause;
     if (!applied_) out.push_back({Cause::routers_not_running, to_string(applied_.error())});
     add_error(out, Cause::tracker_script, routers_.script_failure());
+    for (const auto& [tracker, error] : routers_.route_failures())
+        out.push_back({Cause::tracker_check, error, tracker});
     add_error(out, Cause::address_conflict, conflicts_.failure());
     add_error(out, Cause::announce, exports_.failure());
 }

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "lvsd/director/io/callbacks.hpp"
+#include "lvsd/director/io/drivers/claim_runner.hpp"
 #include "lvsd/director/io/drivers/conflict_detector.hpp"
 #include "lvsd/director/io/drivers/exports.hpp"
 #include "lvsd/director/io/drivers/neighbor_prober.hpp"
@@ -41,6 +42,7 @@ public:
     void set_advert_members(const std::vector<model::AdvertMember>& members) override;
     void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes) override;
     void reconcile_probes(const Probes& probes) override { prober_.reconcile(probes); }
+    void reconcile_claims(const ClaimRuns& runs) override { claims_.reconcile(runs); }
     void set_grants(const std::optional<model::Grants>& grants) override;
     void read_roles() override;
     void reconcile_exports(const announce::Exports& exports, Duration repair_interval) override {
@@ -74,6 +76,7 @@ private:
     ConflictDetector conflicts_;
     ExportDriver exports_;
     NeighborProber prober_;
+    ClaimRunner claims_;
     bool has_witness_ = false;
     bool reads_situations_ = false;  // since the first vetoes for these routers
     preflight::UnassignedAddresses unassigned_;

@@ -11,6 +11,7 @@
 #include "lvsd/base/log.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/cluster/io/bundle_files.hpp"
+#include "lvsd/director/health/tracker_checks.hpp"
 #include "lvsd/director/io/capabilities.hpp"
 #include "lvsd/director/io/drivers/certificates.hpp"
 #include "lvsd/director/io/drivers/cluster_files.hpp"
@@ -42,7 +43,9 @@ void validate_checks(const model::Config& config, const std::string& path, std::
             key, std::vector{model::HostRecord{
                      *IpAddress::parse(key.family == Family::ipv4 ? "192.0.2.1" : "2001:db8::1"), 1, 0, 0, key.name}});
     engine.configure(Time{}, with_addresses(config, some), changes);
-    for (const auto& wanted : engine.checks())
+    auto checks = engine.checks();
+    TrackerChecks().configure(config.trackers, checks);
+    for (const auto& wanted : checks)
         if (const auto valid = checkers::validate_settings(check_spec(wanted)); !valid)
             out.push_back(
                 {path, 0, 0, fmt::format("check of {}: {}", to_string(wanted.target), to_string(valid.error()))});

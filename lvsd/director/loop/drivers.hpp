@@ -71,6 +71,7 @@ public:
     virtual void set_advert_members(const std::vector<model::AdvertMember>& members) = 0;
     virtual void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes) = 0;
     virtual void reconcile_probes(const Probes& probes) = 0;
+    virtual void reconcile_claims(const ClaimRuns& runs) = 0;
     // For our routers or those of the former warden. With a witness, configure_addresses() and every change of the routers
     // send a model::Demand.
     virtual void set_grants(const std::optional<model::Grants>& grants) = 0;

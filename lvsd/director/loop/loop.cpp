@@ -67,6 +67,7 @@ Loop::Generations Loop::generations_of(const Desired& desired) {
     out.trackers = desired.trackers.generation;
     out.vetoes = desired.vetoes.generation;
     out.probes = desired.probes.generation;
+    out.claims = desired.claims.generation;
     return out;
 }
 
@@ -83,6 +84,7 @@ void Loop::reconcile() {
             drivers_.addresses.set_tracker_results(desired_.routers.value, desired_.trackers.value);
         if (next.vetoes != applied_.vetoes) drivers_.addresses.set_vetoes(desired_.vetoes.value);
         if (next.probes != applied_.probes) drivers_.addresses.reconcile_probes(desired_.probes.value);
+        if (next.claims != applied_.claims) drivers_.addresses.reconcile_claims(desired_.claims.value);
         drivers_.addresses.set_advert_members(drivers_.links.advert_members());
     }
     if (desired_.is_ending() && !has_stopped()) stop_drivers();
@@ -163,6 +165,7 @@ void Loop::reconcile_readiness(const Generations& next) {
 void Loop::stop_drivers() {
     const auto& ending = desired_.ending;
     drivers_.operators.on_stopping();
+    drivers_.addresses.reconcile_claims({});
     if (ending.detaches) {  // the warden takes over as soon as the routers have ended
         drivers_.addresses.detach_addresses();
         if (!drivers_.handoff.has_former_warden()) drivers_.handoff.detach_warden();

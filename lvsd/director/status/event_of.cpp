@@ -153,6 +153,7 @@ Event event_of(const vrrp::Event& event, const model::VirtualRouter* router) {
         case vrrp::Event::Kind::waiting:
             out = router_waiting(event, router);
             break;
+        case vrrp::Event::Kind::contest:
         case vrrp::Event::Kind::problem:
             out = make(ev::vrrp_problem, Level::warning, Subject::router, event.router, describe(event, router));
             break;

@@ -98,6 +98,10 @@ public:
                             fmt::format("[tracker.{}]: access to the processes of other users is denied; mount /proc "
                                         "with `hidepid=invisible` or without `hidepid`",
                                         tracker.name)});
+        if (const auto* command = param<std::vector<std::string>>(tracker.check.params, "command")) {
+            const auto* own = param<std::string>(tracker.check.params, "user");
+            check(fmt::format("[tracker.{}]: check", tracker.name), *command, own == nullptr ? user : find_user(*own));
+        }
         if (tracker.kind != model::TrackerKind::script || tracker.script.empty()) return;
         const auto where = fmt::format("[tracker.{}]", tracker.name);
         check(where, tracker.script, user);
@@ -129,6 +133,8 @@ ProgramCheck check_programs(const model::Config& config, const std::string& path
     programs.check("[notify]", config.notify.command, notified);
     for (const auto& router : config.routers)
         programs.check(fmt::format("[virtual_router.{}]: `notify`", router.name), router.notify, notified);
+    for (const auto& router : config.routers)
+        programs.check(fmt::format("[virtual_router.{}]: `claim`", router.name), router.claim, notified);
     std::set<model::Check> seen;  // thousands of servers can share one
     for (const auto& service : config.services) {
         const auto where = [&service](const char* key) {

@@ -29,7 +29,7 @@ FORMS = {"path": "/@?token=@", "header": "X-@: @", "query": "@=@", "redirect": "
          "error_pages": "503: @", "proxy": "http://@.example.org:3128",
          "basic_auth_users": "@:$6$@$" + 86 * "x", **dict.fromkeys(["replace_headers", "replace_response_headers"], "X-Key ~ @ => @"),
          **dict.fromkeys(["headers", "set_headers", "add_headers", "set_response_headers", "add_response_headers"], "X-Key: @")}
-PROGRAMS = {"command", "script", "notify", "dns_hook"}
+PROGRAMS = {"command", "script", "notify", "claim", "dns_hook"}
 
 
 @functools.cache

@@ -13,6 +13,7 @@ namespace {
 constexpr std::uint64_t kTwinEvery = 8;   // histories
 constexpr std::uint64_t kCutsEvery = 16;  // half of those with a key
 constexpr std::uint64_t kWatchEvery = 4;
+constexpr std::uint64_t kClaimsEvery = 7;  // odd, so that some have a key or a witness
 
 // `watch = true`: a server refuses its idle connection. It leaves before any verdict, and returns after one good run.
 void refuse_watch(World& world) {
@@ -55,6 +56,9 @@ public:
             if (auto failure = attempt_apart(&World::run_cuts, with_transcript_); !failure.empty()) return failure;
         if (has_snapshots(seed_))
             if (auto failure = attempt_apart(&World::run_restore, with_transcript_); !failure.empty()) return failure;
+        if (seed_ % kClaimsEvery == 3)
+            for (const auto history : {&World::run_claims, &World::run_trackers})
+                if (auto failure = attempt_apart(history, with_transcript_); !failure.empty()) return failure;
         if (seed_ % kWatchEvery == 2)
             if (auto failure = attempt_apart(refuse_watch, with_transcript_); !failure.empty()) return failure;
         if (!with_transcript_) return attempt(actions_, false);

@@ -214,6 +214,9 @@ void World::perform(Host& host, const model::Election& election, const vrrp::Eff
             host.daemon->handle(vrrp::Event{
                 .time = now, .router = router.name, .from = change->from, .to = change->to, .reason = change->reason});
     }
+    if (router.machine.take_contest(boot_time(now)) && !router.config.claim.empty() && host.daemon &&
+        host.daemon->has_routers())
+        host.daemon->handle(vrrp::Event{.kind = vrrp::Event::Kind::contest, .time = now, .router = router.name});
     check_one_holder();
     note_situation(host, router);
     const auto deadline = router.machine.deadline();

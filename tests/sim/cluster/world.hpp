@@ -338,6 +338,10 @@ private:
     void probe(std::uint64_t series);
     std::uint64_t probe_series_ = 0;  // odd while it probes
 
+    // claims.cpp
+    void reconcile_claims(const director::ClaimRuns& runs) override;
+    director::ClaimRuns claims_;
+
     // witness.cpp
     void configure_addresses(const model::Config&) override { read_demand(); }
     void set_grants(const std::optional<model::Grants>& grants) override;
@@ -462,6 +466,18 @@ public:
     void check_requests(Host& host, const state::Snapshot& status);
     void check_request(Host& host, const state::Service& service, const state::HttpRoute* route);
     void check_own_response(Host& host, const state::Service& service, const state::HttpRoute& route);  // routes.cpp
+
+    // claims.cpp
+    void run_claims();  // in place of run()
+    void disturb_claims();
+    void check_claimed(Duration within);
+    struct Provider {
+        std::optional<std::size_t> target;  // the host that gets the clients
+        bool fails = false;
+        std::uint64_t requests = 0;
+    } provider;
+
+    void run_trackers();  // trackers.cpp; in place of run()
 
     // moves.cpp
     void check_drained(Host& host, const Router& router);

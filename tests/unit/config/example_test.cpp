@@ -112,6 +112,7 @@ TEST(Example, OfEveryKeyInTheTables) {
         std::string text = "[virtual_router.r]\n";
         for (const auto& other : sections()[1].keys)
             if (other.required || other.key == key.key) text += fmt::format("{} = {}\n", other.key, other.example);
+        if (key.key == "claim_refresh") text += "claim = ['/claim']\n";
         if (key.key == "source6") text.replace(text.find("[\""), 1, "[\"2001:db8::9/64\", ");
         if (key.key == "password") text.replace(text.find(", \"2001"), 19, "").append("version = 2\n");
         if (key.key == "virtual_mac_dev") text.replace(text.find(", \"2001"), 19, "").append("virtual_mac = true\n");
@@ -202,7 +203,8 @@ TEST(Example, OfEveryTrackerKey) {
             key.key == "user")
             company = "script = ['/bin/x']\ninterval = '1s'\n";
         if (key.key == "interval") company = "process = 'x'\n";
-        for (const auto kind : {"interface", "file", "process", "script", "service", "router"})
+        if (key.key == "table") company = "route = 'default'\n";
+        for (const auto kind : {"interface", "file", "process", "script", "check", "route", "service", "router"})
             if (key.key == kind) company.clear();
         const auto text = fmt::format(
             "[virtual_router.other]\ninterface = 'eth0'\nvrid = 1\naddresses = ['192.0.2.1/24']\n"

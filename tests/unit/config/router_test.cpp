@@ -301,10 +301,12 @@ TEST(RouterErrors, ACircleOfThree) {
 
 TEST(TrackerErrors, WhatItWatches) {
     EXPECT_EQ(in_tracker("invert = true"),
-              "1:1: [tracker.t] has 0 of the keys `interface`, `file`, `process`, `script`, `service` and `router`, "
+              "1:1: [tracker.t] has 0 of the keys `interface`, `file`, `process`, `script`, `check`, `route`, "
+              "`service` and `router`, "
               "expected exactly one\n");
     EXPECT_EQ(in_tracker("interface = 'eth0'\nfile = '/x'"),
-              "1:1: [tracker.t] has 2 of the keys `interface`, `file`, `process`, `script`, `service` and `router`, "
+              "1:1: [tracker.t] has 2 of the keys `interface`, `file`, `process`, `script`, `check`, `route`, "
+              "`service` and `router`, "
               "expected exactly one\n");
     EXPECT_EQ(in_tracker("file = 'run/x'"), "2:8: `file` is not an absolute path; begin it with \"/\"\n");
     EXPECT_EQ(in_tracker("script = ['true']"), "2:10: `script` is not an absolute path; begin it with \"/\"\n");

@@ -83,7 +83,7 @@ std::vector<Section> sections() {
         {"router",
          model::router_members(),
          {"cluster.name = 'lb-a'\n[tracker.other]\ninterface = 'eth1'\n" + router + "@", router + "version = 2\n@",
-          router6 + "@", router + "virtual_mac = true\n@"}},
+          router6 + "@", router + "virtual_mac = true\n@", router + "claim = ['/claim']\n@"}},
         {"service",
          model::service_members(),
          {with(service + servers + check + "quorum = 10\nsorry_server = '10.0.0.9:80'"),

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/director/io/drivers/routers.hpp"
 
+#include <fmt/core.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -8,6 +9,7 @@
 
 #include "lvsd/director/health/self_check.hpp"
 #include "lvsd/director/io/drivers/notifier.hpp"
+#include "lvsd/runtime/route.hpp"
 
 namespace lvs::director {
 
@@ -51,6 +53,7 @@ Result<void> Routers::reconcile(const DesiredRouters& desired, const Results& re
         return applied;
     members_.clear();  // a new router has none
     script_failures_.clear();
+    route_failures_.clear();
     script_user_ = config.global.checker_user;
     has_script_sandbox_ = config.global.script_sandbox;
     if (!trackers_) make_trackers();
@@ -116,13 +119,29 @@ void Routers::make_trackers() {
     trackers_.emplace(
         loop_,
         [this](const model::Tracker& tracker, const model::TrackerResult& result) { on_result(tracker, result); },
-        [this](const model::Tracker& tracker, TrackerSources::Done done) { run_script(tracker, std::move(done)); });
+        [this](const model::Tracker& tracker, TrackerSources::Done done) {
+            if (tracker.kind == model::TrackerKind::route) return search_route(tracker, std::move(done));
+            run_script(tracker, std::move(done));
+        });
 }
 
 void Routers::on_result(const model::Tracker& tracker, const model::TrackerResult& result) {
     vrrp_->set_tracker(tracker.name, result.good);
     const auto [told, is_new] = reported_.try_emplace(tracker.name, !tracker.invert);  // no event if it starts as up
     if (std::exchange(told->second, result.good) != result.good) callbacks_.on_tracker(tracker, result);
+}
+
+void Routers::search_route(const model::Tracker& tracker, TrackerSources::Done done) {
+    const auto on_answer = [this, tracker, done = std::move(done)](const Result<bool>& found) {
+        if (!found) {
+            route_failures_[tracker.name] = to_string(found.error());
+            return done(std::nullopt);
+        }
+        route_failures_.erase(tracker.name);
+        const auto why = fmt::format("table {} has no usable route to {}", tracker.table, to_string(tracker.route));
+        done(model::TrackerResult{.good = *found, .why = *found ? "" : why});
+    };
+    route_thread_.run([to = tracker.route, table = tracker.table] { return has_route(to, table); }, on_answer);
 }
 
 // A reload does not cancel a running script. If its tracker is gone by then, the result is ignored.

@@ -50,6 +50,7 @@ public:
     [[nodiscard]] std::string script_failure() const {
         return script_failures_.empty() ? "" : script_failures_.begin()->second;
     }
+    [[nodiscard]] const std::map<std::string, std::string>& route_failures() const { return route_failures_; }
     // The peer takes over now. Events of the stop are reported before this returns.
     void stop();
     void detach();  // before stop(): the addresses stay for the next process
@@ -59,6 +60,7 @@ private:
     void watch_events();
     void make_trackers();
     void run_script(const model::Tracker& tracker, TrackerSources::Done done);
+    void search_route(const model::Tracker& tracker, TrackerSources::Done done);
     void on_result(const model::Tracker& tracker, const model::TrackerResult& result);
 
     asio::io_context& loop_;
@@ -73,7 +75,8 @@ private:
     std::unique_ptr<runner::Runner> runner_;  // made for the first script of a tracker
     std::string script_user_;
     bool has_script_sandbox_ = true;
-    std::map<std::string, std::string> script_failures_;  // by tracker
+    std::map<std::string, std::string> script_failures_, route_failures_;  // by tracker
+    BlockingWorker route_thread_{loop_};
     std::optional<model::Grants> grants_;
     std::vector<model::AdvertMember> members_;  // as the VRRP service has got them
     std::map<std::string, bool> reported_;      // by tracker: good

@@ -96,7 +96,7 @@ void TrackerSources::begin(const model::Tracker& tracker) {
         process = std::make_shared<Process>(loop_, tracker);
         search_process(process);
     }
-    if (tracker.kind == Kind::script) {
+    if (tracker.kind == Kind::script || tracker.kind == Kind::route) {
         auto& script = scripts_[tracker.name];
         if (script) return script->told ? report_(tracker, *script->told) : void();
         script = std::make_shared<Script>(loop_, tracker);

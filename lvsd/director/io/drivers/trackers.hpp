@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Watches files, processes and scripts for the trackers of virtual routers. The VRRP service watches interfaces and other
-// routers, and the director judges the virtual services. Thread: the loop.
+// Watches files, processes, routes and scripts for the trackers of virtual routers. The VRRP service watches interfaces and other
+// routers, and the director judges the virtual services and the checks. Thread: the loop.
 //
 // lvsd reads a file when its folder changes (inotify), and also once per second, because the folder can be missing or
 // on a file system without inotify. It notices the end of a process at once (pidfd), and a new process at the next
@@ -42,7 +42,7 @@ public:
     // Receives the result of a script. It is empty if the run failed through no fault of the script.
     using Done = std::function<void(std::optional<model::TrackerResult> result)>;
     // Runs the script of a tracker once, without privileges and within its timeout; `done` comes later, or
-    // never.
+    // never. The search for a route runs like a script.
     using Run = std::function<void(const model::Tracker& tracker, Done done)>;
     TrackerSources(asio::io_context& loop, Report report, Run run);
 

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The checks of trackers. They run beside those of the servers, but the engine does not know them. Pure. Owner: HealthMonitor.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lvsd/director/part.hpp"
+
+namespace lvs::director {
+
+class TrackerChecks {
+public:
+    // Appends its checks to `checks`. An unchanged check keeps its id and its result, also under another name.
+    void configure(const std::vector<model::Tracker>& trackers, std::vector<engine::CheckWanted>& checks);
+    // These return false if the check is not one of a tracker.
+    bool on_result(const CheckResult& result);
+    bool on_run(model::CheckId id);
+    bool on_skipped(const CheckSkipped& skipped);
+
+    // Absent: there is none yet, or the tracker is of another kind.
+    [[nodiscard]] std::optional<model::TrackerResult> result_of(const model::Tracker& tracker) const;
+    void add_problems(state::Problems& out) const;
+    [[nodiscard]] std::uint64_t generation() const { return skipped_.generation; }
+
+private:
+    struct Tracked {
+        model::CheckId id{};
+        std::string tracker{};  // one of those that have this check
+        std::optional<model::TrackerResult> result{};
+    };
+    using Checks = std::map<model::Check, Tracked>;
+    [[nodiscard]] Checks::iterator find(model::CheckId id);
+
+    Checks checks_;
+    std::uint32_t next_id_ = 1U << 31U;  // between the ids of the engine and those of SourceChecks
+    Versioned<std::map<model::CheckId, std::string>> skipped_;  // with the reason
+};
+
+}  // namespace lvs::director
