@@ -25,7 +25,7 @@ set_target_properties(lvs_protobuf PROPERTIES CXX_CLANG_TIDY "")
 
 # Each part adds itself here. tests/lint/includes.py says which part may include which.
 foreach(part model config import engine runtime runner peers cluster proxy acme state metrics dbus ctl announce preflight firewall
-        warden witness director backup)
+        warden witness director backup snmp)
     add_subdirectory(${part})
 endforeach()
 
@@ -42,3 +42,6 @@ add_custom_target(lvsd-director DEPENDS lvsd lvsctl lvsd-checker lvsd-dbchecker 
 # The targets that the lab and a package need; no tests.
 add_custom_target(lvsd-all)
 add_dependencies(lvsd-all lvsd-director lvsd-import lvsd-backup)
+if(TARGET lvsd-snmp)
+    add_dependencies(lvsd-all lvsd-snmp)
+endif()

@@ -86,6 +86,12 @@ install(FILES ${PROJECT_SOURCE_DIR}/etc/lvsd.toml ${PROJECT_SOURCE_DIR}/etc/exam
     DESTINATION ${LVSD_SHARE}/doc/lvsd/examples)
 install(PROGRAMS ${PROJECT_SOURCE_DIR}/etc/examples/pre-commit DESTINATION ${LVSD_SHARE}/doc/lvsd/examples)
 
+if(TARGET lvsd-snmp)
+    configure_file(lvsd-snmp.service lvsd-snmp.service @ONLY)
+    install(FILES ${CMAKE_CURRENT_BINARY_DIR}/lvsd-snmp.service DESTINATION ${LVSD_SYSTEM_LIB}/systemd/system COMPONENT snmp)
+    lvs_manual(${PROJECT_SOURCE_DIR}/etc/man/lvsd-snmp.8 snmp)
+endif()
+
 if(CMAKE_INSTALL_PREFIX STREQUAL "/usr")
     add_subdirectory(packages)
 endif()

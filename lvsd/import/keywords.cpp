@@ -27,8 +27,9 @@ constexpr std::string_view kAdverts = "lvsd checks and answers adverts as RFC 95
 constexpr std::string_view kLinkbeat = "lvsd gets the state of links from the kernel";
 constexpr std::string_view kThreeAdverts = "a backup takes over after three adverts, as in RFC 9568";
 constexpr std::string_view kPriorities = "lvsd runs no program when a priority changes";
-constexpr std::string_view kBfd = "lvsd has no BFD; adverts and checks every 10 ms notice a failure as quickly";
-constexpr std::string_view kSnmp = "lvsd has no SNMP; see [metrics], or D-Bus";
+constexpr std::string_view kBfd = "let BIRD or FRR run BFD, and track its route; trackers.md has the recipe";
+constexpr std::string_view kSnmp = "install lvsd-snmp, which serves KEEPALIVED-MIB and its traps; see snmp.md";
+constexpr std::string_view kSnmpName = "lvsd-snmp shows the name that it has in this file";
 constexpr std::string_view kWarmup = "lvsd spreads the first checks by itself";
 constexpr std::string_view kNoEvent = "lvsd has no such event";
 constexpr std::string_view kTls = "lvsd sends `host` as the server name, and ends TLS in its own way";
@@ -97,9 +98,11 @@ constexpr std::array kKeywords = std::to_array<Keywords>({
      "fifo_write_vrrp_states_on_reload",
      kLook, "no counterpart; `notify`, lvsctl watch --json and D-Bus report all events"},
     {Block::globals,
-     "enable_snmp_keepalived enable_snmp_vrrp enable_snmp_checker enable_snmp_rfc enable_snmp_rfcv2 enable_snmp_rfcv3 "
+     "enable_snmp_keepalived enable_snmp_vrrp enable_snmp_checker "
      "enable_traps snmp_socket snmp_vs_stats_update_interval snmp_rs_stats_update_interval",
      kLook, kSnmp},
+    {Block::globals, "enable_snmp_rfc enable_snmp_rfcv2 enable_snmp_rfcv3", kLook,
+     "lvsd-snmp serves only KEEPALIVED-MIB; see snmp.md"},
     {Block::globals, "enable_dbus dbus_service_name dbus_no_interface_name", kLook,
      "lvsd has other names and interfaces on D-Bus"},
 
@@ -129,7 +132,7 @@ constexpr std::array kKeywords = std::to_array<Keywords>({
     {Block::instance, "down_timer_adverts", kLook, kThreeAdverts, "3"},
     {Block::instance, "lvs_sync_daemon_interface", kLook, "lvsd starts the synchronisation daemons itself; see [sync]"},
     {Block::instance, "notify_priority_changes", kLook, kPriorities},
-    {Block::instance, "notify_deleted notify_master_rx_lower_pri", kLook, kNoEvent},
+    {Block::instance, "notify_deleted", kLook, kNoEvent},
     {Block::instance, "track_bfd", kLook, kBfd},
     {Block::instance, "auth_hmac", kLook,
      "lvsd does not sign adverts. keepalived 2.4 discards them if it enforces signatures, and both directors become "
@@ -139,12 +142,12 @@ constexpr std::array kKeywords = std::to_array<Keywords>({
     {Block::group, "notify_deleted", kLook, kNoEvent},
     {Block::group, "track_bfd", kLook, kBfd},
 
-    {Block::service, "snmp_name", kNote, kSnmp},
+    {Block::service, "snmp_name", kNote, kSnmpName},
     {Block::service, "warmup", kNote, kWarmup},
     {Block::service, "hashed", kNote, "without effect in keepalived, too"},
     {Block::service, "ha_suspend", kNote, "a backup also runs the checks, so it knows its servers when it takes over"},
     {Block::service, "sorry_server_inhibit", kLook, "lvsd has no setting for how the sorry server leaves the table"},
-    {Block::server, "snmp_name", kNote, kSnmp},
+    {Block::server, "snmp_name", kNote, kSnmpName},
     {Block::server, "warmup", kNote, kWarmup},
 
     {Block::check, "warmup", kNote, kWarmup},

@@ -212,6 +212,7 @@ void fields(V& visit, S& s) {
     visit("name", s.name, kConstant);
     visit("interface", s.interface);
     visit("vrid", s.vrid);
+    visit("sync_group", s.sync_group);
     visit("instances", s.instances, kObjects);
 }
 
@@ -493,6 +494,8 @@ void fields(V& visit, S& s) {
     visit("since_us", s.since, gauge("state_change_timestamp_seconds", "When its state last changed."));
     visit("servers_up", s.servers_up, gauge("servers_up", "Its servers that are up or standby."));
     visit("servers_total", s.servers_total, gauge("servers", "Its servers, without the sorry server."));
+    visit("quorum", s.quorum);
+    visit("has_quorum", s.has_quorum);
     visit("active_connections", s.active_connections, gauge("active_connections", "Active connections now.", kSilent));
     visit("inactive_connections", s.inactive_connections,
           gauge("inactive_connections", "Inactive connections now.", kSilent));

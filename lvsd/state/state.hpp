@@ -264,6 +264,7 @@ struct Router {
     std::string interface;
     std::uint32_t vrid = 0;
     std::vector<RouterInstance> instances;  // one or two, IPv4 first
+    std::string sync_group{};               // empty: none
     friend bool operator==(const Router&, const Router&) = default;
 };
 
@@ -618,6 +619,8 @@ struct Service {
     WallTime since;
     std::uint32_t servers_up = 0;     // without the sorry server
     std::uint32_t servers_total = 0;  // without the sorry server
+    std::uint32_t quorum = 0;         // as configured
+    bool has_quorum = false;
     std::uint64_t active_connections = 0;
     std::uint64_t inactive_connections = 0;
     Traffic traffic;

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# The Debian packages: `cmake --build --preset release --target package` makes lvsd_*.deb, lvsd-ipvs-dkms_*.deb
-# and cockpit-lvsd_*.deb.
+# The Debian packages: `cmake --build --preset release --target package` makes lvsd_*.deb, lvsd-ipvs-dkms_*.deb,
+# lvsd-snmp_*.deb and cockpit-lvsd_*.deb.
 # Each part installs its own files. This file adds those that only a package has: its control files, its
 # documentation by Debian's rules, the first configuration file, and the sources of the kernel module.
 set(DOCS ${CMAKE_CURRENT_BINARY_DIR})
@@ -24,7 +24,7 @@ foreach(package lvsd lvsd-ipvs-dkms cockpit-lvsd)
     install(FILES copyright ${DOCS}/changelog.Debian.gz ${DOCS}/changelog.gz
         DESTINATION /usr/share/doc/${package} ${options})
 endforeach()
-foreach(package lvsd lvsd-ipvs-dkms)
+foreach(package lvsd lvsd-ipvs-dkms lvsd-snmp)
     foreach(script postinst prerm postrm)
         configure_file(${package}.${script} ${DOCS}/${package}/${script} @ONLY
             FILE_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
@@ -72,7 +72,7 @@ set(CPACK_DEBIAN_LVSD_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_LVSD_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_LVSD_PACKAGE_DEPENDS "systemd (>= 252) | systemd-standalone-sysusers, kmod") # the latter in a container
 set(CPACK_DEBIAN_LVSD_PACKAGE_RECOMMENDS "lvsd-ipvs-dkms, dbus, ipvsadm, iproute2, nftables, uacme")
-set(CPACK_DEBIAN_LVSD_PACKAGE_SUGGESTS "cockpit-lvsd, polkitd")
+set(CPACK_DEBIAN_LVSD_PACKAGE_SUGGESTS "cockpit-lvsd, lvsd-snmp, polkitd")
 set(CPACK_COMPONENT_LVSD_DESCRIPTION
     "Linux Virtual Server daemon: VRRP, health checks, IPVS
 lvsd runs on a pair of directors. It keeps a virtual IP address on one of
@@ -96,6 +96,24 @@ connections. lvsd-ipvs(8) switches between the two modules. Removing this
 package restores the kernel's own.")
 set(CPACK_DEBIAN_DKMS_PACKAGE_CONTROL_EXTRA
     "${DOCS}/lvsd-ipvs-dkms/postinst;${DOCS}/lvsd-ipvs-dkms/prerm;${DOCS}/lvsd-ipvs-dkms/postrm")
+
+if(TARGET lvsd-snmp)
+    list(APPEND CPACK_COMPONENTS_ALL snmp)
+    install(FILES copyright ${DOCS}/changelog.Debian.gz ${DOCS}/changelog.gz
+        DESTINATION /usr/share/doc/lvsd-snmp COMPONENT snmp EXCLUDE_FROM_ALL)
+endif()
+set(CPACK_DEBIAN_SNMP_FILE_NAME DEB-DEFAULT)
+set(CPACK_DEBIAN_SNMP_PACKAGE_NAME lvsd-snmp)
+set(CPACK_DEBIAN_SNMP_PACKAGE_SECTION net)
+set(CPACK_DEBIAN_SNMP_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_SNMP_PACKAGE_DEPENDS "lvsd (= ${LVSD_DEB_VERSION}-${LVSD_RELEASE})")
+set(CPACK_DEBIAN_SNMP_PACKAGE_RECOMMENDS "snmpd")
+set(CPACK_COMPONENT_SNMP_DESCRIPTION
+    "SNMP subagent for lvsd
+It gives snmpd the virtual routers, services and servers of lvsd as objects
+and traps of KEEPALIVED-MIB, so monitors for keepalived go on working. It
+also sends a trap when an urgent alert begins and ends.")
+set(CPACK_DEBIAN_SNMP_PACKAGE_CONTROL_EXTRA "${DOCS}/lvsd-snmp/postinst;${DOCS}/lvsd-snmp/prerm;${DOCS}/lvsd-snmp/postrm")
 
 set(CPACK_DEBIAN_COCKPIT_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_COCKPIT_PACKAGE_NAME cockpit-lvsd)

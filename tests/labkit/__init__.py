@@ -23,6 +23,7 @@ It needs only Python's standard library, except for terminal.py and the client o
         director.py, routers.py, dbus_peer.py   lvsd in it, and what it says
         keepalived.py         keepalived in it, and the import of its file
         etcd.py               Debian's etcd on a node
+        snmp.py               snmpd, a receiver of traps, and the comparison of two walks
         split_brain.py        cuts of the network, and a trace of who holds an address
         waiting.py            for a condition, never for a time
         health.py             asserts that it has no alert

@@ -171,7 +171,7 @@ def _add_bench(commands) -> None:
 def _add_packages(commands) -> None:
     parser = commands.add_parser(
         "packages", help="build the Debian packages as a repository for apt",
-        description="Builds lvsd, lvsd-ipvs-dkms and cockpit-lvsd for Debian 12 and 13 into FOLDER/RELEASE, and prints the "
+        description="Builds lvsd, lvsd-ipvs-dkms, lvsd-snmp and cockpit-lvsd for Debian 12 and 13 into FOLDER/RELEASE, and prints the "
         "line of a sources.list for each. FOLDER/portable gets those for Ubuntu and RHEL. It signs nothing.")
     parser.add_argument("--on", choices=releases.SUITES, help="only for this release")
     parser.add_argument("folder", nargs="?", type=Path, default=BUILD / "apt", metavar="FOLDER", help="default build/apt")

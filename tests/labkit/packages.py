@@ -26,7 +26,7 @@ GROUPS = {
         "libboost1.81-dev", "libboost-json1.81-dev", "libtomlplusplus-dev", "libsystemd-dev",
         "libssl-dev", "libfmt-dev", "libcli11-dev", "libgtest-dev", "libgmock-dev", "libseccomp-dev",
         "libnghttp2-dev", "libpcre2-dev", "libncurses-dev", "libc-ares-dev", "libprotobuf-dev", "protobuf-compiler",
-        "zlib1g-dev", "libcrypt-dev", "libarchive-dev", "libpq-dev", "libmariadb-dev",
+        "zlib1g-dev", "libcrypt-dev", "libarchive-dev", "libpq-dev", "libmariadb-dev", "libsnmp-dev",
     ),
     "clang": ("clang-19", "lld-19"),
     "sanitized": ("libclang-rt-19-dev",),
@@ -58,6 +58,7 @@ GROUPS = {
         "cpio", "ipvsadm", "keepalived", "nginx-light", "tcpdump", "dbus", "iputils-arping", "frr", "bird2", "unbound",
         "haproxy", "python3-aiosmtpd", "python3-grpcio", "systemd", "prometheus", "mandoc", "zsh", "fish", "pre-commit",
         "libglib2.0-bin", "python3-dbus", "polkitd", "conntrack", "nghttp2-client", "exabgp", "wrk", "python3-websockets",
+        "snmp", "snmpd", "snmptrapd",
         "certbot", "pebble", "psmisc", "apache2-bin", "apache2-utils", "nghttp2-server", "nodejs", "etcd-server", "etcd-client", "acl",
     ),
     "servers": (  # only for the full and the long tests
@@ -77,7 +78,7 @@ OTHER_NAMES = {
 
 # Packages that bring a service, and the services.
 SERVICES = {"nginx-light": ("nginx",), "frr": ("frr",), "bird2": ("bird",), "keepalived": ("keepalived",), "ipvsadm": ("ipvsadm",),
-            "exabgp": ("exabgp",), "patroni": ("patroni",), "etcd-server": ("etcd",),
+            "exabgp": ("exabgp",), "patroni": ("patroni",), "etcd-server": ("etcd",), "snmpd": ("snmpd",),
             "prometheus": ("prometheus",), "unbound": ("unbound",), "haproxy": ("haproxy",), "openssh-server": ("ssh",),
             "mariadb-server": ("mariadb",), "postgresql": ("postgresql",), "redis-server": ("redis-server",),
             "memcached": ("memcached",), "slapd": ("slapd",), "mosquitto": ("mosquitto",), "dovecot-imapd": ("dovecot",),

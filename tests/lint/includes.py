@@ -46,6 +46,7 @@ MAY_INCLUDE = {
 MAY_INCLUDE["director"] = set(MAY_INCLUDE) - {"ctl", "import"}
 MAY_INCLUDE["main.cpp"] = set(MAY_INCLUDE) - {"ctl", "import"}
 MAY_INCLUDE["backup"] = {"checkers", "cluster", "config", "director", "preflight"}
+MAY_INCLUDE["snmp"] = {"ctl", "state"}
 ALL_IO = {"runtime", "ctl", "main.cpp"}  # parts without pure code, and so without an io/
 MODULE = "ipvs/kmod/"  # has a lint of its own; every part may include its uapi/
 

@@ -94,6 +94,7 @@ CONTENTS = {
         r"usr/src/lvsd-ipvs-[^/]+/dkms.conf", r"usr/src/lvsd-ipvs-[^/]+/Kbuild", r"usr/src/lvsd-ipvs-[^/]+/main.c",
         r"usr/src/lvsd-ipvs-[^/]+/stubs/ip_vs_rr.c", r"usr/src/lvsd-ipvs-[^/]+/uapi/lvsd_ipvs.h",
         "(usr/)?lib/modprobe.d/zz-lvsd-ipvs.conf", "usr/share/doc/lvsd-ipvs-dkms/copyright"),
+    "lvsd-snmp": ("usr/sbin/lvsd-snmp", "(usr/)?lib/systemd/system/lvsd-snmp.service", "usr/share/man/man8/lvsd-snmp.8.gz"),
     "cockpit-lvsd": tuple(f"usr/share/cockpit/lvsd/{file.name}" for file in (ROOT / "etc/cockpit").iterdir()),
 }
 

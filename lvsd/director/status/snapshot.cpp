@@ -188,12 +188,17 @@ std::vector<state::Router> routers(const model::Config& config, const vrrp::Snap
     std::map<std::string, std::vector<vrrp::RouterStatus>> known;
     for (const auto& status : vrrp.routers)
         known[status.name].push_back(status);
+    std::map<std::string, std::string> groups;
+    for (const auto& group : config.sync_groups)
+        for (const auto& member : group.routers)
+            groups[member] = group.name;
     std::vector<state::Router> out;
     for (const auto& router : config.routers) {
         auto& shown = out.emplace_back();
         shown.name = router.name;
         shown.interface = router.interface;
         shown.vrid = router.vrid.value();
+        shown.sync_group = groups[router.name];
         for (const auto& status : known[router.name])
             shown.instances.push_back(instance(router, status, faults, wall));
     }
@@ -328,6 +333,8 @@ public:
             out.since = wall_(obstacle.since);
         }
         out.servers_up = status.servers_up;
+        out.quorum = config.quorum;
+        out.has_quorum = status.has_quorum;
         out.servers_total = static_cast<std::uint32_t>(config.servers.size());
         const auto entries = kernel_entries(status);
         ipvs::Counters counters;

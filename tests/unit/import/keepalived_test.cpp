@@ -259,7 +259,8 @@ TEST(ImportGlobals, WhatHasNoCounterpart) {
     EXPECT_EQ(complaints(imported),
               "keepalived.conf:2: lvs_sync_daemon: lvsd starts the synchronisation daemons itself; [sync] has their "
               "interface and id\n"
-              "keepalived.conf:5: enable_snmp_vrrp: lvsd has no SNMP; see [metrics], or D-Bus\n");
+              "keepalived.conf:5: enable_snmp_vrrp: install lvsd-snmp, which serves KEEPALIVED-MIB and its traps; see "
+              "snmp.md\n");
     EXPECT_THAT(imported.toml, HasSubstr("# router_id: "));
     EXPECT_TRUE(imported.needs_review());
     EXPECT_FALSE(import(instance(kAddress)).needs_review());
