@@ -401,7 +401,18 @@ private:
                 notice_.will("requests for {} reach other servers", route_name(route));
             else if (forgets_clients(former, pool_of(former, route), pool_of(next, *same->second)))
                 notice_.will("the persistent clients of {} get their servers anew", route_name(route));
+            else if (own_settings(servers) != own_settings(route_servers(next, *same->second)))
+                notice_.may("the servers of {} get other weights or limits", route_name(route));
         }
+    }
+
+    // The weights and limits that the servers have only in this pool.
+    using OwnSettings = std::map<Endpoint, std::pair<std::optional<Weight>, std::optional<std::uint32_t>>>;
+    static OwnSettings own_settings(const std::vector<model::PoolServer>& servers) {
+        OwnSettings out;
+        for (const auto& each : servers)
+            if (each.weight || each.upper_threshold) out[each.endpoint()] = {each.weight, each.upper_threshold};
+        return out;
     }
 
     static bool forgets_clients(const model::VirtualService& service, const model::Pool* former,

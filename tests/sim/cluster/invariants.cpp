@@ -52,7 +52,8 @@ void add_route(std::set<std::string>& out, const Host& host, const Endpoint& add
 bool has_right_servers(const model::VirtualService& service, const state::Service& shown, const proxy::PoolConfig& pool,
                        bool is_sticky, const std::vector<model::PoolServer>& servers) {
     std::map<std::uint8_t, std::set<Endpoint>> healthy;  // by tier
-    for (const Endpoint& address : servers) {
+    for (const auto& use : servers) {
+        const auto& address = use.endpoint();
         const auto& server = *std::ranges::find(shown.servers, address, &state::Server::address);
         const auto member = std::ranges::find(pool.servers, address, &proxy::Member::address);
         const bool has_sessions = member != pool.servers.end() && member->has_sessions;
@@ -60,7 +61,7 @@ bool has_right_servers(const model::VirtualService& service, const state::Servic
         if (server.state != model::ServerState::up && server.state != model::ServerState::standby) continue;
         if (!server.overrides.empty()) return true;  // it has another weight
         const auto& given = *std::ranges::find(service.servers, address, &model::RealServer::address);
-        if (given.weight.value() > 0) healthy[given.tier].insert(address);
+        if (use.weight.value_or(given.weight).value() > 0) healthy[given.tier].insert(address);
     }
     std::set<Endpoint> used;
     for (const auto& member : pool.servers)

@@ -95,7 +95,7 @@ TEST(Errors, UnknownKey) {
     EXPECT_THAT(in_service("fwmark = 1\ncert = 'a'"), HasSubstr("`cert`; the nearest keys are `certificates`, "));
     for (const auto& key : {std::string("''"), std::string(500, 'x')})
         EXPECT_THAT(in_service("fwmark = 1\n" + key + " = 1"),
-                    testing::ContainsRegex("; the nearest keys are `[a-z_]+`, `[a-z_]+`, `[a-z_]+`\n$"));
+                    testing::ContainsRegex("; the nearest keys are `[a-z0-9_]+`, `[a-z0-9_]+`, `[a-z0-9_]+`\n$"));
     EXPECT_EQ(in_service("fwmark = 1\nservers = [{ address = '10.0.0.1', wieght = 2 }]"),
               "3:36: server in [virtual_service.s] has an unknown key `wieght`, did you mean `weight`?\n");
     EXPECT_EQ(in_check("{ kind = 'http', pth = '/' }"),

@@ -141,7 +141,7 @@ TEST(OtherWords, AreAnsweredWithOurs) {
 
 TEST(OtherWords, OfHaproxyAreKnownInEachSpelling) {
     for (const auto& [theirs, ours] : std::initializer_list<std::pair<const char*, const char*>>{
-             {"maxconn", "`upper_threshold` of a server"},
+             {"maxconn", "`upper_threshold` of a server, or `max_connections` of a service"},
              {"balance", "`scheduler`"},
              {"send-proxy", "`proxy_protocol` of a service"},
              {"'timeout server'", "`timeout` for HTTP, and `stream_timeout` for TCP"},
