@@ -19,7 +19,7 @@ namespace lvs::checkers {
 namespace {
 
 constexpr std::array<std::string_view, 5> kMethods{"GET", "HEAD", "POST", "PUT", "OPTIONS"};
-constexpr std::array<std::string_view, 2> kVersions{"1.1", "2"};
+constexpr std::array<std::string_view, 3> kVersions{"1.0", "1.1", "2"};
 constexpr std::uint64_t kMaxReceived = std::uint64_t{512} * 1024;  // framing included
 
 constexpr std::array kHttpKeys{
@@ -28,7 +28,8 @@ constexpr std::array kHttpKeys{
             .fallback = "1.1",
             .choices = kVersions,
             .doc = "The HTTP version. For HTTP/2, the kind http sends it from the first byte, and the kind https "
-                   "negotiates it by ALPN. The check fails if the server does not offer it.",
+                   "negotiates it by ALPN. The check fails if the server does not offer it. A request of 1.0 has only "
+                   "the headers of `host` and `headers`, as in HAProxy.",
             .example = "\"2\""},
     KeySpec{.key = "method",
             .type = ValueType::choice,
@@ -39,11 +40,11 @@ constexpr std::array kHttpKeys{
     KeySpec{.key = "path",
             .shown_to = Audience::admins,
             .fallback = "/",
-            .doc = "The path to request. It may have a query.",
+            .doc = "The path to request. It may have a query. With OPTIONS it may be `*`.",
             .example = "\"/health?full=1\""},
     KeySpec{.key = "host",
             .shown_to = Audience::everybody,
-            .doc = "The Host header.",
+            .doc = "The Host header. With an empty text, a request of HTTP/1 has none.",
             .example = "\"www.example.org\"",
             .otherwise = "the address of the server"},
     KeySpec{.key = "headers",
@@ -95,6 +96,7 @@ struct HttpPlan final : Plan {
     Role role = Role::any;
     std::optional<bool> asks_manager;  // absent: the answer decides
     bool version_2 = false;
+    bool names_target = true;  // the header Host has the address of the server
     bool inside_tls = false;
     [[nodiscard]] bool wants_body() const { return !body.empty() || body_regex; }
     [[nodiscard]] bool reads_body() const { return wants_body() || (role != Role::any && request.method == "GET"); }
@@ -104,7 +106,7 @@ struct HttpPlan final : Plan {
 class HttpProbe final : public Probe {
 public:
     HttpProbe(const HttpPlan& plan, const Endpoint& target) : plan_(plan) {
-        const auto host = plan.host.empty() ? host_of(target, plan.inside_tls ? 443 : 80) : plan.host;
+        const auto host = plan.names_target ? host_of(target, plan.inside_tls ? 443 : 80) : plan.host;
         exchange_ = plan.version_2
                         ? start_http2(plan.request, host, plan.inside_tls ? "https" : "http", plan.reads_body())
                         : start_http1(plan.request, host, plan.reads_body());
@@ -259,9 +261,13 @@ Result<void> read_request(const Params& params, HttpPlan& plan) {
     request.body = value_or<std::string>(params, "send", "");
     request.method = value_or<std::string>(params, "method", request.body.empty() ? "GET" : "POST");
     plan.host = value_or<std::string>(params, "host", "");
+    request.is_version_1_0 = value_or<std::string>(params, "http", "1.1") == "1.0";
+    const bool omits_host = !plan.version_2 && (request.is_version_1_0 || params.contains("host"));
+    plan.names_target = plan.host.empty() && !omits_host;
+    const bool asks_whole_server = request.method == "OPTIONS" && request.path == "*";
     if (std::find(kMethods.begin(), kMethods.end(), request.method) == kMethods.end())
         return fail(std::errc::invalid_argument, "method must be GET, HEAD, POST, PUT or OPTIONS");
-    if (!request.path.starts_with('/') || !is_plain(request.path, false))
+    if (!(request.path.starts_with('/') || asks_whole_server) || !is_plain(request.path, false))
         return fail(std::errc::invalid_argument, "path must begin with / and have no spaces or line breaks");
     if (!is_plain(plan.host, false))
         return fail(std::errc::invalid_argument, "host must have no spaces or line breaks");

@@ -199,14 +199,17 @@ bool Http1Exchange::finish() {
 }
 
 std::unique_ptr<HttpExchange> start_http1(const HttpRequest& request, std::string_view host, bool stores_body) {
-    auto text = fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\n", request.method, request.path, host);
-    if (!has_field(request.fields, "user-agent")) text += "User-Agent: lvsd\r\n";
-    if (!has_field(request.fields, "accept")) text += "Accept: */*\r\n";
+    const bool is_bare = request.is_version_1_0;
+    auto text = fmt::format("{} {} HTTP/1.{}\r\n", request.method, request.path, is_bare ? 0 : 1);
+    if (!host.empty()) text += fmt::format("Host: {}\r\n", host);
+    if (!is_bare && !has_field(request.fields, "user-agent")) text += "User-Agent: lvsd\r\n";
+    if (!is_bare && !has_field(request.fields, "accept")) text += "Accept: */*\r\n";
     for (const auto& [name, value] : request.fields)
         text.append(name).append(": ").append(value).append("\r\n");
-    const bool may_have_body = request.method != "GET" && request.method != "HEAD";
+    const bool may_have_body =
+        request.method == "POST" || request.method == "PUT" || (request.method == "OPTIONS" && !is_bare);
     if (may_have_body || !request.body.empty()) text += fmt::format("Content-Length: {}\r\n", request.body.size());
-    text.append("Connection: close\r\n\r\n").append(request.body);
+    text.append(is_bare ? "\r\n" : "Connection: close\r\n\r\n").append(request.body);
     return std::make_unique<Http1Exchange>(std::move(text), stores_body);
 }
 

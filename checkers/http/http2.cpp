@@ -122,8 +122,9 @@ Http2Exchange::Http2Exchange(const HttpRequest& request, std::string_view author
                              bool stores_body)
     : request_body_(request.body), stores_body_(stores_body) {
     LVS_ASSERT(nghttp2_session_client_new2(&session_, Callbacks::table(), this, Callbacks::options()) == 0);
-    constexpr std::array<nghttp2_settings_entry, 3> kSettings{{{NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
-                                                               {NGHTTP2_SETTINGS_HEADER_TABLE_SIZE, 0},
+    // The header table has its default size, because simple servers do not confirm another one (RFC 7541 4.2).
+    constexpr std::array<nghttp2_settings_entry, 2> kSettings{{{NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
+
                                                                {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, kMaxHeader}}};
     LVS_ASSERT(nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, kSettings.data(), kSettings.size()) == 0);
     submit(request, authority, scheme);

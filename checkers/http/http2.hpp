@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // HTTP/2 (RFC 9113): sends one request on a new connection. nghttp2 reads and writes the frames but does no I/O, and
-// only http2.cpp includes it. Server push and the table for header compression are off. The server cannot make lvsd
+// only http2.cpp includes it. Server push is off, and the table of headers has 4 KiB. The server cannot make lvsd
 // send more than it sends itself: replies to its SETTINGS and PING frames are no larger than these frames.
 #pragma once
 

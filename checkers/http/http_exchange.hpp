@@ -23,6 +23,7 @@ struct HttpRequest {
     std::string path = "/";
     HeaderFields fields;  // extra header fields, sent with the standard ones
     std::string body;
+    bool is_version_1_0 = false;
 };
 
 class HttpExchange {
