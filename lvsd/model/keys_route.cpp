@@ -64,7 +64,8 @@ constexpr std::array kMatchRows{
     KeyRow(only_on(Planes::http), Audience::everybody, Impact::visible,
            of_match<&RouteMatch::exact_host>(
                {.key = "exact_host",
-                .doc = "The port and a final dot in the header Host count, as in HAProxy. `host` can then have a port.",
+                .doc = "The port and a final dot in the header Host count, as in HAProxy. `host` can then have a port. "
+                       "The default port of the scheme does not count in HTTP/2, or in an absolute URL.",
                 .example = "true"})),
     KeyRow(only_on(Planes::http), Audience::everybody, Impact::visible,
            of_match<&RouteMatch::paths>(

@@ -27,6 +27,12 @@ std::optional<Regex> compiled(std::string_view pattern, bool ignores_case) {
     return out ? std::optional(*std::move(out)) : std::nullopt;
 }
 
+// RFC 9110 4.2.3
+std::string_view normal_authority(const http::Head& head) {
+    const std::string_view text = head.authority;
+    return head.has_default_port ? text.substr(0, text.rfind(':')) : text;
+}
+
 bool has_authority(const model::RouteMatch& match, std::string_view authority) {
     return std::ranges::any_of(match.hosts, [authority](std::string_view host) {
         return host.starts_with('*') ? ends_with(authority, host.substr(1), true) : http::is_same(authority, host);
@@ -50,6 +56,7 @@ std::vector<std::string> values_of_field(const http::Head& head, std::string_vie
     for (const auto& field : head.fields.all())
         if (http::is_same(field.name, name)) out.emplace_back(field.value);
     if (http::is_same(name, "host") && !head.authority.empty()) out.push_back(head.authority);
+    if (head.has_default_port && http::is_same(name, "host")) out.emplace_back(normal_authority(head));
     if (http::is_same(name, "upgrade") && !head.upgrade.empty()) out.push_back(head.upgrade);
     if (http::is_same(name, "connection") && !head.upgrade.empty()) out.emplace_back("Upgrade");
     if (http::is_same(name, "content-length") && head.length) out.push_back(std::to_string(*head.length));
@@ -139,7 +146,7 @@ std::string_view RouteTable::unmet_key(const Route& route, const Request& reques
         });
     };
     const auto is_end = [&](const std::string& suffix) { return ends_with(request.path, suffix, match.ignores_case); };
-    if (match.exact_host && !has_authority(match, head.authority)) return "exact_host";
+    if (match.exact_host && !has_authority(match, normal_authority(head))) return "exact_host";
     if (!match.methods.empty() && std::ranges::count(match.methods, head.method) == 0) return "method";
     if (match.clients.is_given() && !match.clients.contains(request.client)) return "client";
     if (!match.suffixes.empty() && std::ranges::none_of(match.suffixes, is_end)) return "path_suffix";

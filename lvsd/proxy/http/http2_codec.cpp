@@ -376,6 +376,7 @@ std::optional<Message> Http2Codec::end_block(StreamState& state, bool ends_strea
             return std::nullopt;
         if (const auto reset = finish_request(head, hop)) return *reset;
         if (head.authority.empty()) return std::nullopt;
+        head.has_default_port = head.authority.ends_with(block.scheme == "https" ? ":443" : ":80");
         head.has_body = !ends_stream;
     } else {
         head.status = static_cast<int>(block.status.size() == 3 ? parse_number(block.status).value_or(0) : 0);

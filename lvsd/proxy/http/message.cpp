@@ -148,6 +148,7 @@ bool split_target(Head& head) {
         if (!is_same(std::string_view(head.target).substr(0, scheme.size()), scheme)) continue;
         const auto slash = std::min(head.target.find_first_of("/?", scheme.size()), head.target.size());
         head.authority = head.target.substr(scheme.size(), slash - scheme.size());
+        head.has_default_port = head.authority.ends_with(scheme == "https://" ? ":443" : ":80");
         head.target = slash == head.target.size() ? "/" : head.target.substr(slash);
         return !head.authority.empty() && head.target.starts_with('/');
     }

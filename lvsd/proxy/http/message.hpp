@@ -117,6 +117,7 @@ struct Head {
     bool has_body = false;                // false: End follows at once
     bool closes = false;                  // the sender reads nothing more after the response
     bool accepts_trailers = false;        // `TE: trailers`
+    bool has_default_port = false;        // the request names a scheme, and `authority` ends with its port
     [[nodiscard]] std::string_view path() const { return std::string_view(target).substr(0, target.find('?')); }
     [[nodiscard]] std::string_view query() const {  // without the "?"
         return std::string_view(target).substr(std::min(path().size() + 1, target.size()));
