@@ -421,6 +421,7 @@ RealServer inherited_from(const VirtualService& service) {
     out.forward = service.forward;
     out.require = service.require;
     out.resolve = service.resolve;
+    out.name_servers = service.name_servers;
     out.tunnel = service.tunnel;
     return out;
 }

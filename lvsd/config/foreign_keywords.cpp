@@ -141,7 +141,7 @@ constexpr std::array kWords{
     Word{"ssl_min_ver", "`tls_min_version`"},
     Word{"errorfile", "`error_pages`"},
     Word{"httplog", "`access_log`"},
-    Word{"resolvers", "`resolve`"},
+    Word{"resolvers", "`resolve` and `name_servers`"},
     Word{"usesrc", "`transparent`"},
     Word{"nbthread", "`workers` in [global]"},
     Word{"stats", "[metrics]"},

@@ -10,6 +10,7 @@
 #include <tuple>
 
 #include "lvsd/config/value.hpp"
+#include "lvsd/model/host_addresses.hpp"
 #include "lvsd/model/tcp_proxy.hpp"
 #include "lvsd/model/weight_zero.hpp"
 
@@ -282,6 +283,13 @@ private:
         if (server.checks && address.port == 0) check_ports(*server.checks);
         check_sources(address.address, server.checks ? *server.checks : draft.checks);
         check_limits(server.server, place);
+        for (const auto& each : server.server.name_servers)
+            if (!model::parse_name_server(each))
+                report_.add(
+                    place,
+                    fmt::format(
+                        "`name_servers` of this server has {}, expected an IP address such as \"127.0.0.1:8600\"",
+                        in_quotes(each)));
     }
 
     void check_sources(const IpAddress& server, const std::vector<CheckDraft>& checks) {

@@ -204,7 +204,8 @@ private:
         model::HostRecord record{*address};
         if (is_srv) record = {*address, field("port"), field("priority"), field("weight"), get("target")};
         if (is_srv && record.port == 0) return false;
-        out_.hosts[{get(is_srv ? "srv_name" : "host_name"), address->family(), is_srv}].push_back(record);
+        const auto name_servers = has("name_servers") ? get("name_servers") : std::string();
+        out_.hosts[{get(is_srv ? "srv_name" : "host_name"), address->family(), is_srv, name_servers}].push_back(record);
         return true;
     }
 
@@ -243,13 +244,14 @@ json::object record_of(const FormerAddress& former) {
 }
 
 json::object record_of(const model::HostKey& key, const model::HostRecord& record) {
-    if (!key.is_srv) return {{"host_name", key.name}, {"address", to_string(record.address)}};
-    return {{"srv_name", key.name},
-            {"address", to_string(record.address)},
-            {"port", std::to_string(record.port)},
-            {"priority", std::to_string(record.priority)},
-            {"weight", std::to_string(record.weight)},
-            {"target", record.target}};
+    json::object out{{key.is_srv ? "srv_name" : "host_name", key.name}, {"address", to_string(record.address)}};
+    if (!key.name_servers.empty()) out["name_servers"] = key.name_servers;
+    if (!key.is_srv) return out;
+    out["port"] = std::to_string(record.port);
+    out["priority"] = std::to_string(record.priority);
+    out["weight"] = std::to_string(record.weight);
+    out["target"] = record.target;
+    return out;
 }
 
 }  // namespace

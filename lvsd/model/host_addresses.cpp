@@ -12,15 +12,11 @@ namespace {
 
 constexpr std::ptrdiff_t kLastTier = 15;
 
-HostKey key_of(const RealServer& server) {
-    return {server.host, server.address.address.family(), server.is_srv};
-}
-
 // In SRV records, weight 0 means "rarely", and the priorities need not be consecutive.
 std::vector<RealServer> servers_of(const RealServer& written, const HostAddresses& known) {
     if (written.host.empty()) return {written};
     if (!written.address.address.is_unspecified()) return {written};  // a former address of the name
-    const auto found = known.find(key_of(written));
+    const auto found = known.find(host_key_of(written));
     if (found == known.end()) return {};
     std::set<std::uint16_t> priorities;
     for (const auto& record : found->second)
@@ -90,6 +86,22 @@ void resolve(VirtualService& service, const HostAddresses& known, std::vector<st
 
 }  // namespace
 
+HostKey host_key_of(const RealServer& server) {
+    HostKey out{server.host, server.address.address.family(), server.is_srv};
+    for (const auto& each : server.name_servers) {
+        if (!out.name_servers.empty()) out.name_servers += ',';
+        out.name_servers += to_string(parse_name_server(each).value_or(Endpoint{}));
+    }
+    return out;
+}
+
+std::optional<Endpoint> parse_name_server(std::string_view text) {
+    const auto address = IpAddress::parse(text);
+    const auto out = address ? std::optional(Endpoint{*address, 53}) : parse_endpoint(text);
+    if (!out || out->port == 0 || out->address.is_unspecified() || out->address.is_multicast()) return std::nullopt;
+    return out;
+}
+
 Config with_addresses(Config config, const HostAddresses& known, std::vector<std::string>* conflicts) {
     const auto has_name = [](const RealServer& server) { return !server.host.empty(); };
     for (auto& service : config.services)
@@ -101,7 +113,7 @@ std::map<HostKey, Resolve> host_names_in(const Config& config) {
     std::map<HostKey, Resolve> out;
     const auto add = [&out](const RealServer& server) {
         if (server.host.empty()) return;
-        auto& resolve = out.try_emplace(key_of(server), server.resolve).first->second;
+        auto& resolve = out.try_emplace(host_key_of(server), server.resolve).first->second;
         resolve = std::max(resolve, server.resolve);
     };
     for (const auto& service : config.services) {

@@ -4,7 +4,9 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "lvsd/model/model.hpp"
 
@@ -14,8 +16,13 @@ struct HostKey {
     std::string name;
     Family family = Family::ipv4;
     bool is_srv = false;
+    std::string name_servers{};  // "192.0.2.1:53,[::1]:8600"; empty: those of /etc/resolv.conf
     friend auto operator<=>(const HostKey&, const HostKey&) = default;
 };
+
+[[nodiscard]] HostKey host_key_of(const RealServer& server);
+// An IP address, with port 53 unless it names another one.
+[[nodiscard]] std::optional<Endpoint> parse_name_server(std::string_view text);
 
 struct HostRecord {
     IpAddress address;

@@ -40,6 +40,15 @@ constexpr KeySpec kResolve{
         "the last addresses stay, and lvsd raises an alert. lvsd asks /etc/hosts and then DNS, but no other source, "
         "for addresses of the service's IP version.",
     .example = R"("start")"};
+constexpr KeySpec kNameServers{
+    .key = "name_servers",
+    .min = 1,
+    .max = 8,
+    .doc =
+        "With `resolve` or `srv`: the name servers to ask, each an IP address with an optional port. If one does not "
+        "answer, lvsd asks the next. It adds no search domain. /etc/hosts still comes first.",
+    .example = R"(["127.0.0.1:8600"])",
+    .otherwise = "those of /etc/resolv.conf"};
 constexpr KeySpec kUpper{
     .key = "upper_threshold",
     .type = ValueType::integer,
@@ -342,6 +351,8 @@ constexpr std::array kService{
                                              .example = R"("any")"})),
     KeyRow(used_on(Planes::any), Audience::everybody, Impact::computed,
            brief(member<&VirtualService::resolve>(kResolve))),
+    KeyRow(used_on(Planes::any), Audience::everybody, Impact::visible,
+           brief(member<&VirtualService::name_servers>(kNameServers))),
     KeyRow(used_on(Planes::ipvs), Audience::everybody, Impact::visible,
            member<&VirtualService::tunnel, &Tunnel::type>(kTunnel)),
     KeyRow(used_on(Planes::ipvs), Audience::everybody, Impact::visible,
@@ -475,6 +486,8 @@ constexpr std::array kServer{
                                 .example = R"("any")"})))),
     KeyRow(used_on(Planes::any), Audience::everybody, Impact::computed,
            brief(inherited("the setting of the service", member<&RealServer::resolve>(kResolve)))),
+    KeyRow(used_on(Planes::any), Audience::everybody, Impact::visible,
+           brief(inherited("the setting of the service", member<&RealServer::name_servers>(kNameServers)))),
     KeyRow(
         used_on(Planes::any), Audience::everybody, Impact::visible,
         brief(member<&RealServer::tier>({.key = "tier",

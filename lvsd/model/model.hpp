@@ -51,6 +51,7 @@ struct RealServer {
     std::string name;           // for screens, metrics and commands; empty: none
     std::string cookie;         // its value of `sticky_cookie`; empty: a hash of its address
     Resolve resolve = Resolve::never;
+    std::vector<std::string> name_servers;  // see parse_name_server(); empty: those of /etc/resolv.conf
     Weight weight = Weight::of(1);
     Forward forward = Forward::nat;
     std::vector<IpAddress>
@@ -149,6 +150,7 @@ struct VirtualService {
     Tunnel tunnel;                                     // default of its servers
     Require require = Require::all;                    // default of its servers
     Resolve resolve = Resolve::never;                  // default of its servers
+    std::vector<std::string> name_servers;             // default of its servers
     Active active = Active::always;                    // master: in the kernel only while `router` is master here
     std::string router;                                // the virtual router for Active::master
     Announce announce = Announce::never;               // when a routing daemon announces its addresses

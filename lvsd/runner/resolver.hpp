@@ -2,7 +2,7 @@
 //
 // The decisions of lvsd-resolver (resolver_main.cpp), and its interface to lvsd. Pure.
 //
-//   lvsd-resolver NAME 4|6 [srv]
+//   lvsd-resolver NAME 4|6 [srv] [@ADDRESS:PORT,...]
 #pragma once
 
 #include <optional>

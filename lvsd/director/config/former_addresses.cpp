@@ -11,7 +11,7 @@ namespace {
 
 std::set<Endpoint> endpoints_of_entry(const model::RealServer& entry, const model::HostAddresses& known) {
     std::set<Endpoint> out;
-    const auto found = known.find({entry.host, entry.address.address.family(), entry.is_srv});
+    const auto found = known.find(host_key_of(entry));
     if (found == known.end()) return out;
     for (const auto& record : found->second)
         out.insert({record.address, entry.is_srv ? record.port : entry.address.port});

@@ -42,7 +42,8 @@ std::string describe_failed_lookup(const model::HostKey& key, const runner::Comm
                      : ended_with(too_many)  ? "it has too many addresses"
                      : answer_in(end, key)   ? "the name server no longer answers by TCP"
                                              : "lvsd-resolver " + to_string(end);
-    return fmt::format("{} cannot be looked up, {}: {}", key.name, result, why);
+    const auto where = key.name_servers.empty() ? "" : " at " + key.name_servers;
+    return fmt::format("{} cannot be looked up{}, {}: {}", key.name, where, result, why);
 }
 
 }  // namespace
@@ -51,11 +52,26 @@ std::vector<model::HostRecord> records_in(const runner::CommandEnd& answer, cons
     return answer_in(answer, key).value_or(runner::Answer{}).records;
 }
 
+model::HostAddresses HostNames::known_for(const model::Config& config) const {
+    const auto wanted = host_names_in(config);
+    model::HostAddresses out;
+    for (const auto& [key, records] : known()) {
+        if (wanted.contains(key)) {
+            out[key] = records;
+            continue;
+        }
+        const model::HostKey first{key.name, key.family, key.is_srv};
+        for (auto next = wanted.lower_bound(first); next != wanted.end() && next->first.name == key.name; ++next)
+            if (next->first.family == key.family && next->first.is_srv == key.is_srv) out.emplace(next->first, records);
+    }
+    return out;
+}
+
 void HostNames::configure(const model::Config& config) {
     const auto wanted = host_names_in(config);
     const auto is_unwanted = [&wanted](const auto& entry) { return !wanted.contains(entry.first); };
     std::erase_if(names_, is_unwanted);
-    if (std::ranges::any_of(known(), is_unwanted)) std::erase_if(known_.edit(), is_unwanted);
+    if (auto next = known_for(config); next != known()) known_.edit() = std::move(next);
     waiting_ = 0;
     for (const auto& [key, resolve] : wanted) {
         auto& name = names_[key];

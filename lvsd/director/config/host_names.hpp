@@ -29,6 +29,8 @@ public:
 
     // Takes the names of `config`. The caller has begun a lookup for each of them.
     void configure(const model::Config& config);
+    // The known addresses of the names of `config`. A name that moves to other name servers has its former ones.
+    [[nodiscard]] model::HostAddresses known_for(const model::Config& config) const;
     // Ignores an answer that only a plan has asked for.
     void on_answer(Time now, const model::HostKey& key, const runner::CommandEnd& answer,
                    std::vector<events::Event>& out);

@@ -115,7 +115,7 @@ void Planner::make_plan(Time now, Reload& reload, const Observed& observed, std:
                             .kinds = checkers::kinds(),
                             .is_stock = host_.facts().full_nat.is_stock(),
                             .reader = reload.reader};
-    auto addresses = config_.names().known();
+    auto addresses = config_.names().known_for(reload.next(config_));
     for (const auto& [key, answer] : reload.answers) {
         if (auto records = records_in(answer.value_or(runner::CommandEnd{}), key); !records.empty())
             addresses.insert_or_assign(key, std::move(records));

@@ -88,8 +88,9 @@ void wait_for_answer(ares_channel channel, const Lookup& lookup, std::chrono::se
     }
 }
 
-// Uses the name servers and search domains of /etc/resolv.conf. After a truncated answer c-ares asks again by TCP.
-Lookup query_dns(const std::string& name, ns_type type, int flags, std::chrono::seconds limit) {
+// Without name servers in `key`, it uses those of /etc/resolv.conf and its search domains.
+// After a truncated answer c-ares asks again by TCP.
+Lookup query_dns(const model::HostKey& key, ns_type type, int flags, std::chrono::seconds limit) {
     Lookup lookup;
     ares_options options{};
     options.flags = flags;
@@ -98,7 +99,10 @@ Lookup query_dns(const std::string& name, ns_type type, int flags, std::chrono::
     const int given = (flags != 0 ? ARES_OPT_FLAGS : 0) | ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES;
     ares_channel channel = nullptr;
     if (ares_init_options(&channel, &options, given) != ARES_SUCCESS) return lookup;
-    ares_search(channel, name.c_str(), ns_c_in, type, on_answer, &lookup);
+    if (key.name_servers.empty())
+        ares_search(channel, key.name.c_str(), ns_c_in, type, on_answer, &lookup);
+    else if (ares_set_servers_ports_csv(channel, key.name_servers.c_str()) == ARES_SUCCESS)
+        ares_query(channel, key.name.c_str(), ns_c_in, type, on_answer, &lookup);
     wait_for_answer(channel, lookup, limit);
     ares_destroy(channel);  // ends an unanswered query with an error
     return lookup;
@@ -106,10 +110,10 @@ Lookup query_dns(const std::string& name, ns_type type, int flags, std::chrono::
 
 // Some servers, such as Consul, send a few of many addresses by UDP and do not mark the answer as truncated. So an answer
 // with several addresses is requested again by TCP. It counts only if TCP fails.
-Lookup query_all(const std::string& name, ns_type type) {
-    auto first = query_dns(name, type, 0, kLookupLimit);
+Lookup query_all(const model::HostKey& key, ns_type type) {
+    auto first = query_dns(key, type, 0, kLookupLimit);
     if (first.answer.records.size() < 2) return first;
-    auto by_tcp = query_dns(name, type, ARES_FLAG_USEVC, kTcpLimit);
+    auto by_tcp = query_dns(key, type, ARES_FLAG_USEVC, kTcpLimit);
     first.answer.transport = Answer::Transport::tcp_failed;
     by_tcp.answer.transport = Answer::Transport::tcp;
     return by_tcp.answer.records.empty() ? std::move(first) : std::move(by_tcp);
@@ -129,7 +133,9 @@ LookupStatus status_of(const Lookup& lookup) {
 }
 
 // A name with a final dot gets no search domain.
-Lookup find_addresses(const std::string& name, Family family) {
+Lookup find_addresses(const model::HostKey& key) {
+    const auto& name = key.name;
+    const auto family = key.family;
     static const auto hosts = read_hosts();
     Lookup out{.status = ARES_SUCCESS, .answer = {.ttl = kHostsTtl}};
     const auto in_hosts = addresses_in_hosts(hosts, std::string_view(name).substr(0, name.find_last_not_of('.') + 1));
@@ -137,20 +143,21 @@ Lookup find_addresses(const std::string& name, Family family) {
         out.answer.records.push_back({address});
     tidy(out.answer.records, family);
     if (!out.answer.records.empty()) return out;
-    out = query_all(name, family == Family::ipv4 ? ns_t_a : ns_t_aaaa);
+    out = query_all(key, family == Family::ipv4 ? ns_t_a : ns_t_aaaa);
     tidy(out.answer.records, family);
     if (!in_hosts.empty()) out.status = ARES_SUCCESS;
     return out;
 }
 
 // A target without an address is left out. If a name server does not answer for one, the whole lookup fails.
-Lookup find_services(const std::string& name, Family family) {
-    auto out = query_all(name, ns_t_srv);
+Lookup find_services(const model::HostKey& key) {
+    const auto family = key.family;
+    auto out = query_all(key, ns_t_srv);
     std::erase_if(out.additional, [family](const auto& each) { return each.second.family() != family; });
     for (auto record : std::exchange(out.answer.records, {})) {
         if (record.port == 0 || record.target.empty()) continue;
         if (!out.additional.contains(record.target)) {
-            const auto target = find_addresses(record.target + '.', family);
+            const auto target = find_addresses({record.target + '.', family, false, key.name_servers});
             if (status_of(target) == LookupStatus::no_answer) return target;
             out.answer.ttl = std::min(out.answer.ttl, target.answer.ttl);
             for (const auto& each : target.answer.records)
@@ -164,7 +171,7 @@ Lookup find_services(const std::string& name, Family family) {
 }
 
 LookupStatus resolve(const model::HostKey& key) {
-    const auto lookup = (key.is_srv ? find_services : find_addresses)(key.name, key.family);
+    const auto lookup = (key.is_srv ? find_services : find_addresses)(key);
     if (lookup.answer.records.empty()) return status_of(lookup);
     const auto text = print_answer(lookup.answer);
     if (text.size() > kMaxAnswer) return LookupStatus::too_many;
@@ -176,9 +183,10 @@ LookupStatus resolve(const model::HostKey& key) {
 
 int main(int argc, char** argv) {
     constexpr int kFailed = static_cast<int>(LookupStatus::failed);
+    const char* name_servers = argc > 3 && argv[argc - 1][0] == '@' ? argv[--argc] + 1 : "";
     const std::string_view version = argc == 3 || (argc == 4 && std::string_view(argv[3]) == "srv") ? argv[2] : "";
     if (version != "4" && version != "6") {
-        std::fprintf(stderr, "usage: lvsd-resolver NAME 4|6 [srv]\n");
+        std::fprintf(stderr, "usage: lvsd-resolver NAME 4|6 [srv] [@ADDRESS:PORT,...]\n");
         return kFailed;
     }
     if (const auto dropped = drop_privileges({}, getppid()); !dropped) {
@@ -187,5 +195,5 @@ int main(int argc, char** argv) {
     }
     std::signal(SIGPIPE, SIG_IGN);
     if (ares_library_init(ARES_LIB_INIT_ALL) != ARES_SUCCESS) return kFailed;
-    return static_cast<int>(resolve({argv[1], version == "4" ? Family::ipv4 : Family::ipv6, argc == 4}));
+    return static_cast<int>(resolve({argv[1], version == "4" ? Family::ipv4 : Family::ipv6, argc == 4, name_servers}));
 }

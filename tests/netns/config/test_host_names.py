@@ -50,9 +50,9 @@ def start_unbound(node, records=()):
     wait_for(lambda: "start of service" in process.output(), 20, "unbound runs")
 
 
-def udp_socket(node, address):
+def udp_socket(node, address, port=53):
     made = node.in_namespace(lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
-    made.bind((address, 53))
+    made.bind((address, port))
     made.settimeout(20)
     return made
 
@@ -128,6 +128,27 @@ def keep_serving(serve, *arguments):
 def serve_udp(udp, numbers):
     query, sender = udp.recvfrom(512)
     udp.sendto(answer(query, numbers), sender)
+
+
+def test_a_service_asks_its_own_name_servers(node):
+    """One name has another address at each name server. Nothing listens on port 8609."""
+    links = [udp_socket(node, "127.0.0.1"), udp_socket(node, "127.0.0.1", 8600), udp_socket(node, "127.0.0.2")]
+    for number, link in enumerate(links, 11):
+        keep_serving(serve_udp, link, [number])
+    text = service("usual", "app.consul", address=f"{DIRECTOR.vip}:81") + service("own", "app.consul") + "name_servers = {}\n"
+    director = Director(node, text.format(["127.0.0.1:8609", "127.0.0.1:8600"])).start(hosts="", resolv_conf="nameserver 127.0.0.1\n")
+    wait_addresses(director, "usual", ["192.0.2.11"])
+    wait_addresses(director, "own", ["192.0.2.12"])
+    director.accept(text.format(["127.0.0.1:8609"]))
+    failure = "app.consul cannot be looked up at 127.0.0.1:8609, keeping 192.0.2.12"
+    wait_log(director, failure)
+    director.restart()
+    wait_for(lambda: failure in str(director.status()), 30, "the next lvsd has the address, and the alert")
+    director.accept(text.format(["127.0.0.2"]))
+    wait_addresses(director, "own", ["192.0.2.13"])
+    wait_addresses(director, "usual", ["192.0.2.11"])
+    director.reload(text.format(["consul:8600"]))
+    wait_log(director, "expected an IP address")
 
 
 def serve_tcp(listener, numbers):

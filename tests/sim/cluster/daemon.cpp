@@ -216,7 +216,8 @@ void Daemon::carry_out(const LookUp& lookup) {
         if (lookups_[key] != number) return;
         const auto found = world_.dns.find(key.name);
         runner::CommandEnd end{.number = static_cast<int>(runner::LookupStatus::no_answer)};
-        if (!world_.dns_fails && found != world_.dns.end())
+        const bool asks_right_server = is_private_name(key.name) == (key.name_servers == kOwnNameServer);
+        if (!world_.dns_fails && asks_right_server && found != world_.dns.end())
             end = {.output = runner::print_answer({{{found->second}}, 30})};
         handle(Resolved{key, end});
     });

@@ -103,6 +103,11 @@ std::string edit(model::Config& config, Random& random, std::int64_t focus);
 [[nodiscard]] config::Loaded parsed(const model::Config& config);
 [[nodiscard]] IpAddress server_address(std::int64_t number);
 inline constexpr std::int64_t kServers = 6;
+// Only this name server knows the private names.
+inline constexpr const char* kOwnNameServer = "127.0.0.1:8600";
+[[nodiscard]] inline bool is_private_name(const std::string& name) {
+    return name.find_first_of("13579") != name.npos;
+}
 [[nodiscard]] inline std::string host_name(std::int64_t number) {
     return fmt::format("s{}.test", number);
 }

@@ -38,7 +38,8 @@ const std::set<std::string> kOfSituations{
     "global.on_stop",        "announce.leave_timeout", "global.max_removed_percent",
     "service.drain_timeout", "global.check_mark",      "server.resolve",
     "service.resolve",       "service.late_binding",   "service.passive_check",
-    "announce.hold_down",    "service.added_servers"};
+    "announce.hold_down",    "service.added_servers",  "server.name_servers",
+    "service.name_servers"};
 // These cannot change alone: they name other sections, or need other servers.
 const std::set<std::string> kNotAlone{"route.group", "server.srv", "server.template", "service.family",
                                       "service.groups"};

@@ -3,6 +3,7 @@
 
 #include <fmt/core.h>
 
+#include "lvsd/base/hash.hpp"
 #include "lvsd/director/config/host_names.hpp"
 #include "lvsd/director/io/wall_time.hpp"
 #include "lvsd/director/status/event_of.hpp"
@@ -84,13 +85,14 @@ void Checks::reconcile_trials(const std::vector<engine::CheckWanted>& trials, co
 }
 
 void Checks::carry_out(const LookUp& lookup) {
-    const auto& [name, family, is_srv] = lookup.key;
+    const auto& [name, family, is_srv, name_servers] = lookup.key;
     const auto* version = family == Family::ipv4 ? "4" : "6";
-    const auto task = fmt::format("{}/{}/{}", is_srv ? "srv" : "host", version, name);
+    const auto task = fmt::format("{}/{}/{}/{:x}", is_srv ? "srv" : "host", version, name, hash_of(name_servers));
     // lvsd-resolver drops its privileges itself.
     runner::Command command{
         .argv = {options_.resolver_path, name, version}, .timeout = kLookupTimeout, .max_output = runner::kMaxAnswer};
     if (is_srv) command.argv.emplace_back("srv");
+    if (!name_servers.empty()) command.argv.push_back('@' + name_servers);
     runner_.cancel(task);
     runner_.run(task, std::move(command), [this, key = lookup.key](const runner::CommandEnd& end) {
         callbacks_.handle(Resolved{key, end});
