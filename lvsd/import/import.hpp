@@ -32,6 +32,10 @@
 #include "lvsd/base/schema.hpp"
 #include "lvsd/base/script.hpp"
 
+namespace lvs::model {
+struct VirtualService;
+}
+
 namespace lvs::import_from {
 
 inline constexpr std::size_t kMaxStatements = 200'000;
@@ -64,6 +68,10 @@ struct Options {
     bool replaces_haproxy = false;  // so keepalived's trackers of that process are left out
     std::function<std::vector<std::string>(const IpAddress& address)> interfaces_with = {};
     ReadScript read_script = [](const std::string&) { return std::optional<std::string>(); };
+    // These need OpenSSL or libcrypt. Without them all ciphers and files are valid, and plain passwords are lost.
+    std::function<bool(const std::string& list)> has_cipher = {};
+    std::function<std::vector<std::string>(const model::VirtualService&)> tls_faults = {};  // sentences
+    std::function<std::string(const std::string& password)> hash_password = {};  // as crypt(3); empty: it has failed
 };
 
 struct Remark {

@@ -12,7 +12,8 @@ constexpr std::size_t kMaxQuoted = 200;  // bytes of the input in one remark
 
 bool has_secret(const Statement& statement) {
     const auto keyword = lower(statement.keyword());
-    return keyword.find("pass") != std::string::npos || keyword == "secret" || statement.peek() == "auth" ||
+    return keyword.find("pass") != std::string::npos || keyword == "secret" ||
+           (keyword == "user" && statement.size() > 3) || statement.peek() == "auth" ||
            statement.peek(2).starts_with("AUTH") ||
            (keyword == "tcp-check" && lower(statement.peek(2)).contains("auth"));
 }

@@ -32,7 +32,7 @@ MAY_INCLUDE = {
     "ipvs": set(),
     "acme": {"proxy"},
     "witness": {"peers", "proxy", "runner"},
-    "import": {"checkers", "config"},
+    "import": {"checkers", "config", "proxy"},
     "checkers": {"runner"},
     "engine": {"config", "ipvs"},
     "metrics": {"state"},

@@ -20,7 +20,8 @@ constexpr std::size_t kMaxTerms = 256;
 struct Sample {
     std::string fetch, argument, variable;
     bool is_lower = false, is_without_port = false;
-    bool is_known = true;  // it has no other converter
+    bool has_converter = false;  // another one than these
+    bool is_known = true;        // an ACL can test it
 
     [[nodiscard]] bool is_host() const { return is_among(fetch, "hdr fhdr") && lower(argument) == "host"; }
 };
@@ -50,6 +51,7 @@ Sample parse_sample(std::string text, const File& file) {
     if (out.is_host())
         out.is_without_port =
             takes(",field(1,:)") || takes(",word(1,:)") || takes(",host_only") || takes(",regsub(:[0-9]+$,)");
+    out.has_converter = !text.empty();
     // A variable has only the last value of a header, but an ACL tests all of them.
     out.is_known = text.empty() && (out.variable.empty() || out.is_host() || is_among(out.fetch, "path method"));
     return out;
@@ -322,13 +324,39 @@ bool read_texts(const Sample& sample, Patterns patterns, const Scope& scope, Tes
     return true;
 }
 
+// "nbsrv(app) lt 2"
+bool read_server_count(const Sample& sample, const Words& values, Test& out) {
+    const auto number = values.empty() || values.size() > 2 ? std::nullopt : parse_number(values.back());
+    const auto relation = values.size() == 2 ? values.front() : "eq";
+    if (!number || sample.argument.empty() || !is_among(relation, "lt le eq ge gt")) return false;
+    const auto name = Draft::valid_name(sample.argument);
+    auto& all = out.set.match.servers_up;
+    if (is_among(relation, "lt le eq"))
+        all.push_back(fmt::format("{} < {}", name, *number + (relation == "lt" ? 0 : 1)));
+    const auto least = *number + (relation == "gt" ? 1 : 0);
+    if (is_among(relation, "eq ge gt") && least != 0) all.push_back(fmt::format("{} >= {}", name, least));
+    return true;
+}
+
+// "http_auth(users)", "http_auth_group(users) admins"
+bool read_login(const Sample& sample, const Patterns& patterns, const File& file, Test& out) {
+    const bool has_groups = sample.fetch == "http_auth_group";
+    if (has_groups == patterns.values.empty() || !patterns.method.empty()) return false;
+    std::set<std::string> users;
+    for (const auto& group : has_groups ? patterns.values : Words(1))
+        if (const auto found = file.users.find(sample.argument + (has_groups ? ' ' + group : ""));
+            found != file.users.end())
+            users.insert(found->second.begin(), found->second.end());
+    out.kind = Kind::login;
+    out.users.assign(users.begin(), users.end());
+    return !users.empty();
+}
+
 // False: lvsd has no such condition.
 bool read_fetch(const Sample& sample, const Patterns& patterns, const File& file, Test& out) {
-    static const std::map<std::string, Kind, std::less<>> booleans{{"always_true", Kind::always},
-                                                                   {"wait_end", Kind::always},
-                                                                   {"always_false", Kind::never},
-                                                                   {"ssl_fc", Kind::encrypted},
-                                                                   {"proto_http", Kind::http}};
+    static const std::map<std::string, Kind, std::less<>> booleans{
+        {"always_true", Kind::always}, {"wait_end", Kind::always},        {"always_false", Kind::never},
+        {"ssl_fc", Kind::encrypted},   {"ssl_c_used", Kind::certificate}, {"proto_http", Kind::http}};
     const auto& fetch = sample.fetch;
     const auto compares = [&](std::string_view usual) {
         return !sample.is_lower && (patterns.method.empty() || patterns.method == usual);
@@ -342,6 +370,12 @@ bool read_fetch(const Sample& sample, const Patterns& patterns, const File& file
         return compares("int") && (patterns.values == Words{"1"} || patterns.values == Words{"eq", "1"} ||
                                    lower_limit(patterns.values) == 0);
     }
+    if (fetch == "ssl_c_verify") {  // any other result ends the handshake
+        out.kind = Kind::encrypted;
+        return compares("int") && (patterns.values == Words{"0"} || patterns.values == Words{"eq", "0"});
+    }
+    if (fetch == "nbsrv") return compares("int") && read_server_count(sample, patterns.values, out);
+    if (is_among(fetch, "http_auth http_auth_group")) return read_login(sample, patterns, file, out);
     if (fetch == "src") return compares("ip") && read_clients(patterns, file, out);
     if (fetch == "dst_port") return compares("int") && read_ports(patterns, out);
     if (fetch.starts_with("sc") || fetch.starts_with("src_"))
@@ -440,6 +474,13 @@ std::optional<std::string> variable_for(const std::string& expression, const Fil
     if (const auto found = variables.find(expression); found != variables.end()) return found->second;
     const auto sample = parse_sample(expression, file);
     if (sample.is_known && sample.fetch == "path" && !sample.is_lower) return "${path}";
+    const bool is_plain = !sample.has_converter && !sample.is_lower && !sample.argument.empty() && !sample.is_host();
+    const auto name = sample.argument.substr(0, sample.argument.find(','));
+    if (is_plain && (name == sample.argument || sample.argument.ends_with(",-1"))) {
+        if (sample.fetch == "hdr") return "${header_last:" + name + '}';
+        if (sample.fetch == "fhdr") return "${header:" + name + '}';
+        if (is_among(sample.fetch, "res.hdr res.fhdr")) return "${response_header:" + name + '}';
+    }
     if (!sample.is_known || !sample.is_host()) return std::nullopt;
     return sample.is_without_port ? "${host}" : "${authority}";
 }

@@ -16,7 +16,7 @@ constexpr std::string_view kReplicaPaths = "/replica /sync /synchronous /async /
 // `http-check` counts more than `option httpchk`.
 template <class T>
 T check_value(const Proxy& backend, std::string_view key) {
-    const auto* value = backend.check.kind == "http" ? param<T>(backend.check_steps, key) : nullptr;
+    const auto* value = backend.check.kind == "http" ? param<T>(backend.steps.params, key) : nullptr;
     if (value == nullptr) value = param<T>(backend.check.params, key);
     return value == nullptr ? T() : *value;
 }
@@ -24,7 +24,7 @@ T check_value(const Proxy& backend, std::string_view key) {
 // Whether the check asks a program beside the server over HTTP. Without `port`, any other port counts.
 bool asks_agent(const Proxy& backend, std::optional<std::uint16_t> port = std::nullopt) {
     return backend.check.kind == "http" && std::ranges::any_of(backend.servers, [&](const Server& each) {
-               const auto checked = backend.check_port ? backend.check_port : each.check.port;
+               const auto checked = backend.steps.port ? backend.steps.port : each.check.port;
                return each.is_checked && checked && checked != each.server.address.port && (!port || checked == port);
            });
 }
@@ -53,7 +53,7 @@ void translate_agent(Proxy& backend, const Scope& scope) {
     const bool has_patroni_port = asks_agent(backend, kPatroniPort);
     const bool may_be_patroni = has_patroni_port || is_postgres(backend);
     const auto place = backend.head->place;
-    auto& params = backend.check_steps;
+    auto& params = backend.steps.params;
     auto path = check_value<std::string>(backend, "path");
     const auto statuses = check_value<std::vector<StatusRange>>(backend, "status");
     const bool is_plain = !statuses.empty() && statuses.front().first == 200 && statuses.back().last < 503;
@@ -108,6 +108,11 @@ bool uses_one_at_a_time(const Proxy& backend) {
 }  // namespace
 
 Proxy with_database_check(Proxy backend, const File& file, const Scope& scope) {
+    const auto names_role = [](const Statement* step) { return step->peek(3).contains("role:"); };
+    for (const auto& steps : backend.earlier_steps)
+        if (std::ranges::any_of(steps.dialogue, names_role))
+            scope.warn(backend.head->place,
+                       "the import finds a role only after the last `connect`; see `select` in the guide databases.md");
     translate_redis(backend, file, scope);
     translate_agent(backend, scope);
     explain_login(backend, scope);

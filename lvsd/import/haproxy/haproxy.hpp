@@ -39,6 +39,8 @@ struct Test {
         request_rate,  // the counter is above `above`
         connection_rate,
         connections,
+        certificate,  // the client has shown one
+        login,        // the client is one of `users`
         unknown,
     };
     Kind kind = Kind::unknown;
@@ -48,6 +50,7 @@ struct Test {
     std::int64_t above = 0;
     std::string counter{};  // "0" for sc0; empty: the client's address
     std::string table{};
+    Words users{};           // "name:hash"
     std::string header{};    // in lower case, if it reads one
     std::string variable{};  // it reads this one, so `set-var` must have run
     bool reads_path = false, reads_http = false;
@@ -72,6 +75,7 @@ struct Rule {
         set_header,
         add_header,
         del_header,
+        replace_header,
         rewrite,
         track,
         set_variable,
@@ -79,12 +83,14 @@ struct Rule {
     Kind kind = Kind::accept;
     const Statement* source = nullptr;
     Condition condition = kAlways;
-    std::string name{};   // the header, the backend, the counter or the variable
-    std::string value{};  // a model::Template; for `track`, a value of `rate_limit_by`
-    std::string regex{};  // `rewrite`: the path must match it; empty: the value replaces every path
+    std::string name{};          // the header, the backend, the counter or the variable
+    std::string value{};         // a model::Template; for `track`, a value of `rate_limit_by`
+    std::string header_regex{};  // `replace_header`
+    std::string regex{};         // `rewrite`: the path must match it; empty: the value replaces every path
     std::string table{};
     model::RouteAction answer{};
     std::vector<std::string> answer_headers{};
+    std::optional<std::string> realm{};  // the answer asks for a login
 };
 
 // ---- proxies
@@ -96,6 +102,8 @@ struct Bind {
     std::vector<std::string> certificates{};
     model::TlsSettings tls{};
     std::string alpn{};
+    bool offers_http2 = true;
+    std::uint32_t max_connections = 0;  // 0: no limit
 };
 
 // The options of `server` and `default-server`.
@@ -109,11 +117,32 @@ struct Server {
     std::string check_name{};  // for TLS
     std::optional<std::uint16_t> agent_port{};
     bool has_agent = false, checks_proxy = false, speaks_http2 = false;
+    bool forces_http2 = false;  // `proto h2`, which also counts for its check
+    std::optional<bool> checks_http2{};
+    std::string resolvers{};
     Duration agent_interval = std::chrono::seconds(2);
     Duration slow_start{};
     model::ServerTls tls{};
     std::string sni{};
     model::ProxyProtocol proxy_protocol = model::ProxyProtocol::off;
+};
+
+// The steps of `http-check` or `tcp-check` on one connection. They become one check of lvsd.
+struct CheckSteps {
+    Params params{};                           // the keys from `http-check`
+    std::vector<const Statement*> dialogue{};  // `tcp-check`
+    std::optional<std::uint16_t> port{};
+    std::optional<IpAddress> address{};
+    bool follows_server = true;  // the options of the server choose TLS, the PROXY protocol and HTTP/2
+    bool uses_tls = false, sends_proxy = false, speaks_http2 = false;
+    std::string sni{};
+    std::set<std::string> seen{};  // the kinds of steps
+};
+
+struct Compression {
+    bool is_on = false, offloads = false;
+    Words types{};               // empty: all
+    std::uint32_t min_size = 0;  // bytes
 };
 
 struct StickTable {
@@ -131,7 +160,11 @@ struct Proxy {
 
     std::map<std::string, std::vector<const Statement*>> acls{};
     std::vector<Rule> connection_rules{}, session_rules{}, content_rules{};  // tcp-request
-    std::vector<Rule> monitor{}, request_rules{}, late_rules{}, switches{}, response_rules{};
+    std::vector<Rule> monitor{}, request_rules{}, late_rules{}, switches{}, response_rules{}, after_rules{};
+    std::vector<Rule> monitor_failures{};
+    Compression compression{};
+    std::uint32_t max_connections = 0;  // 0: no limit
+    bool has_log = false, logs_only_errors = false, takes_plain_http2 = true;
     std::optional<Rule> forwarded_for{};
     std::string default_backend{};
     std::string stats_uri{};  // empty: it has no page of statistics
@@ -141,14 +174,14 @@ struct Proxy {
 
     Server default_server{};
     std::vector<Server> servers{};
-    model::Check check{.kind = "tcp"};         // its kind and the keys of the kind
-    Params check_steps{};                      // the keys from `http-check`
-    std::vector<const Statement*> dialogue{};  // `tcp-check`
-    std::optional<std::uint16_t> check_port{};
-    bool checks_tls = false;
-    std::set<std::string> single_steps{};  // the steps of this section of which a check of lvsd has only one
+    model::Check check{.kind = "tcp"};  // its kind and the keys of the kind
+    std::string check_option{};         // "httpchk"
+    std::vector<CheckSteps> earlier_steps{};
+    CheckSteps steps{};                         // the last connection
+    std::string check_command{}, check_path{};  // `external-check`
+    std::uint32_t retries = 3;
     std::string scheduler = "wrr", hash_by = "client", cookie{};
-    bool sticks_to_client = false, uses_all_backups = false, is_transparent = false, retries = true;
+    bool sticks_to_client = false, uses_all_backups = false, is_transparent = false, redispatches = false;
 
     // These lines have a meaning only in some services. Their words stay in the account until one takes them.
     const Statement* sticks_to_address = nullptr;  // `stick on dst`
@@ -164,9 +197,14 @@ struct File {
     std::string directory;  // it has the file
     std::string crt_base, ca_base;
     model::TlsSettings tls;
+    model::ProxySettings proxy;  // from `global`
+    std::uint8_t compress_level = 1;
+    std::string user = "root";
+    bool has_log = false;
     std::map<std::string, std::string> variables;  // "txn.host", and the expression that set-var gives it
     std::vector<Proxy> proxies;
-    std::map<std::string, std::span<const Statement>> mailers;  // the lines of each section
+    std::map<std::string, std::span<const Statement>> mailers, resolvers;  // the lines of each section
+    std::map<std::string, Words> users;  // "name:hash", by "USERLIST" and by "USERLIST GROUP"
 
     // A relative path counts from `base`, or else from the working directory if the file is there, or else from `directory`.
     [[nodiscard]] std::string path_of(const std::string& written, const std::string& base = {}) const;
@@ -185,8 +223,23 @@ void take_from(const Statement& statement, std::size_t first);            // all
 void read_bind(const Statement& statement, Proxy& proxy, File& file);
 [[nodiscard]] bool read_tls_option(const Statement& statement, std::size_t& at, model::TlsSettings& tls, File& file);
 void read_server(const Statement& statement, Proxy& proxy, File& file);
+// Returns the list of ciphers without the words that this OpenSSL lacks.
+[[nodiscard]] std::string known_ciphers(const Bind& bind, const File& file, const Scope& scope);
+
+// checks.cpp
+void begin_checks(std::span<const Statement> section, Proxy& proxy, const Scope& scope);  // before its lines are read
 [[nodiscard]] bool read_check(const Statement& statement, Proxy& proxy, File& file);
-[[nodiscard]] std::vector<model::Check> checks_of(const Server& server, const Proxy& backend, const Scope& scope);
+[[nodiscard]] std::vector<model::Check> checks_of(const Server& server, const Proxy& backend, const File& file,
+                                                  const Scope& scope);
+
+// tuning.cpp
+[[nodiscard]] bool read_tuning(const Statement& statement, File& file);  // also limits and logs of the process
+[[nodiscard]] bool read_proxy_tuning(const Statement& statement, Proxy& proxy, File& file);
+[[nodiscard]] bool read_option_tuning(const Statement& statement, std::size_t& at);  // in `bind` or `server`
+[[nodiscard]] std::uint32_t connection_limit(std::string_view text);                 // 0: none
+
+// users.cpp
+void read_users(std::span<const Statement> section, File& file);
 
 // databases.cpp
 // Returns the backend with the check that lvsd has for its database, if it has one.
@@ -219,6 +272,7 @@ struct Outcome {  // a route, and the backend that has its servers
     RequestSet set{};
     model::HttpRoute route{};
     const Proxy* backend = nullptr;
+    bool only_counts = false;  // the servers get no request from this route
 };
 // The part of a connection that a service reads. It refuses clients that send something else.
 enum class Reads : std::uint8_t { nothing, hello, http };

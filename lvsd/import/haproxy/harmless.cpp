@@ -42,9 +42,10 @@ void haproxy::skip_harmless_option(const Statement& line, std::size_t& at, const
     const auto& word = line.peek(at);
     const bool has_value =
         is_among(word,
-                 "mss nice tcp-ut ssl-max-ver tls-ticket-keys "
-                 "observe error-limit on-error on-marked-up track agent-addr agent-send check-proto max-reuse");
-    if (!has_value && !is_among(word, "allow-0rtt no-ca-names non-stick no-ssl-reuse")) return;
+                 "process mss nice tcp-ut ssl-max-ver tls-ticket-keys "
+                 "observe error-limit on-error on-marked-up track agent-addr agent-send check-proto max-reuse "
+                 "downinter minconn maxqueue init-addr resolve-prefer resolve-opts");
+    if (!has_value && !is_among(word, "allow-0rtt defer-accept no-ca-names non-stick no-ssl-reuse")) return;
     scope.warn(line.place, fmt::format("`{}` of {} is left out", line.take(at), line.text()));
     if (has_value) line.take(++at);
 }

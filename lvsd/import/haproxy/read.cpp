@@ -16,23 +16,6 @@ constexpr std::string_view kSections =
     "global defaults frontend backend listen resolvers peers userlist cache mailers program ring http-errors "
     "log-forward "
     "fcgi-app crt-store traces acme";
-constexpr std::string_view kOfProcess =
-    "daemon chroot user group uid gid pidfile master-worker nbproc nbthread cpu-map ulimit-n hard-stop-after "
-    "server-state-file server-state-base load-server-state-from-file description node id quiet debug spread-checks "
-    "max-spread-checks bind-process mworker-max-reloads insecure-fork-wanted external-check localpeer strict-limits "
-    "ssl-dh-param-file ssl-default-bind-ciphersuites ssl-default-server-ciphers ssl-default-server-ciphersuites "
-    "maxconnrate maxsslconn maxpipes fd-hard-limit expose-experimental-directives";
-constexpr std::string_view kOfLogs =
-    "log log-format log-format-sd log-tag log-send-hostname capture declare error-log-format unique-id-format";
-constexpr std::string_view kOptionsOfLogs =
-    "dontlognull dontlog-normal logasap log-health-checks log-separate-errors contstats socket-stats "
-    "http-ignore-probes";
-constexpr std::string_view kOfConnections =
-    "maxconn backlog fullconn http-reuse hash-type retry-on grace hash-balance-factor";
-constexpr std::string_view kOptionsOfConnections =
-    "http-server-close httpclose forceclose http-keep-alive http-pretend-keepalive http-use-htx http-buffer-request "
-    "http-no-delay tcpka clitcpka srvtcpka abortonclose nolinger splice-auto splice-request splice-response "
-    "tcp-smart-accept tcp-smart-connect prefer-last-server redispatch idle-close-on-response independent-streams";
 
 // Quotes join words. Outside of single quotes a backslash protects the next character, or else stays. Between double
 // quotes HAProxy replaces $NAME by a variable of its environment.
@@ -73,15 +56,8 @@ Words split_line(std::string_view line, bool& has_variable) {
 
 void read_global(const Statement& statement, File& file) {
     const auto& word = statement.keyword();
-    const auto number = parse_number(statement.peek());
-    if ((word == "tune.bufsize" && number < model::ProxySettings().max_header_size) ||
-        (word == "tune.http.maxhdr" && number < model::ProxySettings().max_headers))
-        return file.scope.leave_out(statement, "lower `max_header_size` or `max_headers` of each service");
-    if (is_among(word, kOfProcess) || word.starts_with("tune.") || word == "maxconn")
-        return file.scope.drop(statement, false, "the settings of HAProxy's process are left out; systemd runs lvsd");
+    if (read_tuning(statement, file)) return;
     if (word == "stats") return file.scope.drop(statement, false, "lvsctl replaces the socket of HAProxy");
-    if (is_among(word, kOfLogs))
-        return file.scope.drop(statement, false, "lvsd writes to the journal, in its own format");
     if (word == "crt-base" || word == "ca-base") {
         (word == "crt-base" ? file.crt_base : file.ca_base) = statement.take();
     } else if (word == "ssl-default-bind-ciphers") {
@@ -113,8 +89,9 @@ public:
             proxy_.sticks_to_address = &line;
         if (word == "balance") proxy_.balances_first = line.peek() == "first" ? &line : nullptr;
         if (read_rule(line, proxy_, file_) || read_check(line, proxy_, file_)) return;
-        if (is_among(word, kOfLogs) || is_among(word, kOfProcess)) return read_global(line, file_);
-        if (is_among(word, kOfConnections) || (word == "no" && line.peek() == "log")) return drop_tuning(line);
+        if (read_proxy_tuning(line, proxy_, file_)) return;
+        if (word == "compression") return read_compression(line);
+        if (word == "filter" && line.peek() == "compression") return take_from(line, 0);
         if (word == "stats") return read_stats(line);
         if (word == "email-alert") return read_email_alert(line);
         if (word == "option" || word == "no") return read_option(line, word == "no" ? 2 : 1);
@@ -122,11 +99,29 @@ public:
     }
 
 private:
-    void drop_tuning(const Statement& line) const {
-        scope_.drop(
-            line, false,
-            "the tuning of connections is left out: lvsd reuses connections to servers, tries another server if one "
-            "refuses, and takes as many clients as it has descriptors");
+    void read_compression(const Statement& line) const {
+        auto& out = proxy_.compression;
+        Words values;
+        for (std::size_t at = 2; at < line.size(); ++at)
+            values.push_back(line.peek(at));
+        const auto& name = line.peek();
+        if (is_among(name, "algo algo-res")) {
+            out.is_on |= std::ranges::count(values, "gzip") != 0;
+            scope_.note(line.place, "lvsd also adds Vary to the responses that it could have compressed");
+            if (values != Words{"gzip"}) scope_.warn(line.place, "lvsd compresses only with gzip; see `compress`");
+        } else if (is_among(name, "type type-res")) {
+            // HAProxy knows no wildcards, so such a type matches nothing.
+            for (const auto& each : values)
+                out.types.push_back(each.contains('*') ? "none/none" : each);
+        } else if (name == "offload") {
+            out.offloads = proxy_.head->keyword() != "defaults";
+            if (out.offloads) scope_.note(line.place, "lvsd also removes an Accept-Encoding that lacks gzip");
+        } else if (const auto size = parse_integer(line.peek(2)); name == "minsize-res" && size) {
+            out.min_size = static_cast<std::uint32_t>(scope_.fit(*size, 0, 1'000'000'000, line));
+        } else {
+            return;
+        }
+        take_from(line, 0);
     }
 
     void read_email_alert(const Statement& line) const {
@@ -146,11 +141,6 @@ private:
     void read_option(const Statement& line, std::size_t at) {
         const auto& name = line.peek(at);
         const bool is_on = at == 1;
-        if (is_among(name, kOptionsOfConnections)) return drop_tuning(line);
-        if (is_among(name, kOptionsOfLogs) || is_among(name, "httplog tcplog httpslog"))
-            return scope_.drop(line, false,
-                               "lvsd logs only failed requests; for all of them, add `access_log` to a service");
-        if (name == "http-use-proxy-header") return drop_tuning(line);
         if (name == "allbackups") {
             proxy_.uses_all_backups = is_on;
             take_from(line, 0);
@@ -191,7 +181,8 @@ private:
         const std::size_t at = word == "timeout" ? 2 : 1;
         const auto time = parse_time(line.peek(at));
         if (!time) return false;
-        if (!is_among(name, "client server connect queue tunnel http-request http-keep-alive check")) drop_tuning(line);
+        if (!is_among(name, "client server connect queue tunnel http-request http-keep-alive check tarpit"))
+            scope_.leave_out(line, "`stream_timeout` also counts for a connection that one side has closed");
         proxy_.timeouts[name] = *time;
         line.take(1);
         line.take(at);
@@ -229,7 +220,9 @@ private:
         }
         if (!inserts) return false;
         proxy_.cookie = line.take(1);
-        scope_.note(line.place, "a sticky cookie of lvsd has HttpOnly, and Secure with TLS; the servers see it, too");
+        scope_.note(line.place,
+                    "a sticky cookie of lvsd has HttpOnly, and Secure with TLS; the servers see it, too, and the "
+                    "response that sets it is `private`");
         return true;
     }
 
@@ -259,8 +252,6 @@ private:
             proxy_.default_backend = line.take();
         } else if (word == "disabled" || word == "enabled") {
             proxy_.is_disabled = word == "disabled";
-        } else if (word == "retries") {
-            proxy_.retries = line.take() != "0";
         } else if (word == "stick-table") {
             read_table(line);
         } else if (word == "stick" && is_among(line.peek(), "on match store-request") && line.peek(2) == "src" &&
@@ -286,18 +277,10 @@ private:
     const Scope& scope_;
 };
 
-// In a container of Docker, /etc/resolv.conf has 127.0.0.11.
-void read_resolvers(std::span<const Statement> lines, const File& file) {
-    auto known = file.lines_in("/etc/resolv.conf").value_or(Words());
-    known.emplace_back("nameserver 127.0.0.11");
-    file.scope.note(lines.front().place, "lvsd asks the name servers of /etc/resolv.conf");
-    for (const auto& line : lines) {
-        const auto is_it = [&line](const std::string& each) {
-            return each.starts_with("nameserver") && fmt::format("{}:53", trim(each.substr(10))) == line.peek(2);
-        };
-        if (line.keyword() == "nameserver" && std::ranges::none_of(known, is_it))
-            file.scope.leave_out(line, "put this server into /etc/resolv.conf, or let a local resolver forward to it");
-    }
+void read_resolvers(std::span<const Statement> lines, File& file) {
+    file.resolvers.emplace(lines.front().peek(), lines);
+    file.scope.note(lines.front().place,
+                    "lvsd asks again after the TTL, and keeps the last addresses while a lookup fails");
 }
 
 // ACLs and variables count wherever they stand.
@@ -326,6 +309,17 @@ void refuse_stats(Proxy& proxy, const File& file) {
                                                            .answer = model::Respond{404}});
 }
 
+// Each `monitor fail` becomes a rule for the path of `monitor-uri`.
+void add_monitor_failures(Proxy& proxy) {
+    if (proxy.monitor.empty()) return;
+    const auto path = proxy.monitor.back().condition.front().front();
+    for (auto rule : proxy.monitor_failures) {
+        for (auto& term : rule.condition)
+            term.push_back(path);
+        proxy.monitor.insert(proxy.monitor.begin(), std::move(rule));
+    }
+}
+
 void read_proxy(std::span<const Statement> lines, std::map<std::string, Proxy>& defaults, File& file) {
     const auto& head = lines.front();
     const auto& kind = head.keyword();
@@ -337,7 +331,7 @@ void read_proxy(std::span<const Statement> lines, std::map<std::string, Proxy>& 
     if (head.peek(2) == "from" && proxy.head == nullptr)
         file.scope.unsafe(head.place, fmt::format("this file lacks the defaults `{}`", head.peek(3)));
     proxy.acls.clear();  // the ACLs of `defaults` count only there
-    proxy.single_steps.clear();
+    begin_checks(lines, proxy, file.scope);
     proxy.head = &head;
     head.take(0);
     proxy.name = head.take(1);
@@ -348,6 +342,7 @@ void read_proxy(std::span<const Statement> lines, std::map<std::string, Proxy>& 
     ProxyReader reader(proxy, file);
     for (const auto& line : lines.subspan(1))
         reader.read(line);
+    if (kind != "defaults") add_monitor_failures(proxy);
     if (kind != "defaults" && !proxy.stats_uri.empty()) refuse_stats(proxy, file);
     if (kind == "defaults")
         defaults[""] = defaults[proxy.name] = proxy;
@@ -430,11 +425,17 @@ void read_proxies(const std::vector<Statement>& statements, File& file) {
     const auto is_head = [](const Statement& line) { return is_among(line.keyword(), kSections); };
     std::map<std::string, Proxy> defaults;
     file.draft.is_recognised &= std::ranges::any_of(statements, is_head);
-    for (auto begin = std::ranges::find_if(statements, is_head); begin != statements.end();) {
-        const std::span lines(begin, std::find_if(begin + 1, statements.end(), is_head));
-        begin += std::ssize(lines);
+    std::vector<std::span<const Statement>> sections;
+    for (auto begin = std::ranges::find_if(statements, is_head); begin != statements.end();)
+        begin += std::ssize(sections.emplace_back(begin, std::find_if(begin + 1, statements.end(), is_head)));
+    // A proxy can name a section that comes later.
+    const auto is_proxy = [](std::span<const Statement> lines) {
+        return is_among(lines.front().keyword(), "defaults frontend backend listen");
+    };
+    std::ranges::stable_sort(sections, {}, is_proxy);
+    for (const auto lines : sections) {
         const auto& kind = lines.front().keyword();
-        if (is_among(kind, "defaults frontend backend listen")) {
+        if (is_proxy(lines)) {
             read_proxy(lines, defaults, file);
             continue;
         }
@@ -450,6 +451,8 @@ void read_proxies(const std::vector<Statement>& statements, File& file) {
                 take_from(line, 0);
         if (kind == "resolvers")
             read_resolvers(lines, file);
+        else if (kind == "userlist")
+            read_users(lines, file);
         else if (kind != "global")
             file.scope.drop(lines.front(), matters, fmt::format("the section {} is left out", lines.front().text()));
     }

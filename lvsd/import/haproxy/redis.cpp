@@ -77,7 +77,7 @@ bool read_redis_expectation(const Statement& step, RedisDialogue& out) {
 
 RedisDialogue read_redis_dialogue(const Proxy& backend) {
     RedisDialogue out;
-    for (const auto* step : backend.dialogue) {
+    for (const auto* step : backend.steps.dialogue) {
         bool is_known = step->peek() == "send" || read_redis_expectation(*step, out);
         if (step->peek() == "send")
             for (const auto line : lines_of(step->peek(2)))
@@ -138,7 +138,7 @@ void add_sentinels(Proxy& backend, const File& file, const Scope& scope) {
         votes.insert(rule->votes);
         for (const auto& each : rule->sentinels->servers) {
             auto address = each.server.address;
-            address.port = rule->sentinels->check_port.value_or(each.check.port.value_or(address.port));
+            address.port = rule->sentinels->steps.port.value_or(each.check.port.value_or(address.port));
             has_host_names |= !each.server.host.empty();
             addresses.insert(each.server.host.empty() ? to_string(address)
                                                       : fmt::format("{}:{}", each.server.host, address.port));

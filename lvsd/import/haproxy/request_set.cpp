@@ -154,6 +154,8 @@ std::expected<RequestSet, NoSet> intersection(const RequestSet& a, const Request
         add_new(own.headers, each);
     for (const auto& each : other.query)
         add_new(own.query, each);
+    for (const auto& each : other.servers_up)
+        add_new(own.servers_up, each);
     for (const auto& each : b.regexes)
         add_new(out.regexes, each);
     return out;

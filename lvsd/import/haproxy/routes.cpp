@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lvsd/import/haproxy/haproxy.hpp"
+#include "lvsd/model/proxy_values.hpp"
 
 namespace lvs::import_from::haproxy {
 namespace {
@@ -27,6 +28,9 @@ bool is_about_clients(const Literal& literal) {
 std::optional<bool> constant_of(const Test& test, const Bind& bind, Reads reads) {
     if (test.kind == Kind::always || test.kind == Kind::never) return test.kind == Kind::always;
     if (test.kind == Kind::encrypted) return bind.is_encrypted;
+    if (test.kind == Kind::certificate && bind.tls.client_ca.path.empty()) return false;
+    if (test.kind == Kind::certificate && bind.tls.client_certificate == model::ClientCertificate::required)
+        return true;
     if (test.kind == Kind::hello && reads != Reads::nothing) return reads == Reads::hello;
     if (test.kind == Kind::http && reads != Reads::nothing) return reads == Reads::http;
     if (!test.set.match.snis.empty() && reads == Reads::http) return false;
@@ -57,15 +61,31 @@ void join(model::Networks& into, const model::Networks& more) {
         if (std::ranges::count(into.written, each) == 0) into.written.push_back(each);
 }
 
+// The header of an item in HeaderRules, in lower case.
+std::string header_in(const std::string& item) {
+    return lower(item.substr(0, item.find_first_of(": ")));
+}
+
+bool changes(const model::HeaderRules& rules, const std::string& header) {
+    for (const auto* list : {&rules.set, &rules.add, &rules.remove, &rules.replace})
+        if (std::ranges::count(*list, lower(header), header_in) != 0) return true;
+    return false;
+}
+
 void edit(model::HeaderRules& rules, const Rule& rule, const std::string& value) {
-    const auto has_name = [&rule](const std::string& each) {
-        return lower(each.substr(0, each.find(':'))) == lower(rule.name);
-    };
+    if (rule.kind == Rule::Kind::replace_header)
+        return rules.replace.push_back(fmt::format("{} ~ {} => {}", rule.name, rule.header_regex, value));
+    const auto has_name = [&rule](const std::string& each) { return header_in(each) == lower(rule.name); };
     if (rule.kind != Rule::Kind::add_header)
-        for (auto* list : {&rules.set, &rules.add, &rules.remove})
+        for (auto* list : {&rules.set, &rules.add, &rules.remove, &rules.replace})
             std::erase_if(*list, has_name);
     if (rule.kind == Rule::Kind::del_header) return rules.remove.push_back(rule.name);
     (rule.kind == Rule::Kind::set_header ? rules.set : rules.add).push_back(rule.name + ": " + value);
+}
+
+// The backend that an item of `servers_up` names.
+const Proxy* counted_backend(const std::string& condition, const File& file) {
+    return file.backend(condition.substr(0, condition.find(' ')));
 }
 
 const Proxy* owner_of_table(const File& file, std::string_view name) {
@@ -102,9 +122,11 @@ struct Walk {
         switches,
         backend_request,
         backend_late,
+        forwarded,
         backend_response,
         response,
-        forwarded,
+        backend_after,
+        after,
         done
     };
     Outcome outcome{};
@@ -112,10 +134,10 @@ struct Walk {
     std::size_t rule = 0, term = 0;
     const Rule* rewrite = nullptr;
     std::map<std::string, const Rule*> tracks{};
-    Words variables{};  // `set-var` has set these
-    bool has_ended = false;
+    Words variables{};                 // `set-var` has set these
+    const Proxy* answering = nullptr;  // the backend whose rule has answered
 
-    [[nodiscard]] bool is_at_response() const { return stage == Stage::response || stage == Stage::backend_response; }
+    [[nodiscard]] bool is_at_response() const { return stage >= Stage::backend_response; }
 };
 
 class Splitter {
@@ -160,7 +182,7 @@ public:
 private:
     std::span<const Rule> rules_of(const Walk& walk) const {
         using enum Walk::Stage;
-        const auto* backend = walk.outcome.backend;
+        const auto* backend = walk.answering != nullptr ? walk.answering : walk.outcome.backend;
         const bool is_other = backend != nullptr && backend != &frontend_;
         if (reads_ != Reads::http && walk.stage != switches) return {};
         const auto& added =
@@ -177,6 +199,8 @@ private:
             case backend_response: return is_other ? backend->response_rules : none;
             case response: return frontend_.response_rules;
             case forwarded: return added ? std::span(&*added, 1) : std::span<const Rule>();
+            case backend_after: return is_other ? backend->after_rules : none;
+            case after: return frontend_.after_rules;
             case done: break;
         }
         // clang-format on
@@ -188,8 +212,8 @@ private:
             walk.outcome.backend = !frontend_.default_backend.empty() ? file_.backend(frontend_.default_backend)
                                    : frontend_.is_backend             ? &frontend_
                                                                       : nullptr;
-            walk.has_ended = walk.outcome.backend == nullptr || walk.outcome.backend->is_disabled;
-            if (walk.has_ended) answer(walk, {.answer = model::Respond{503}});
+            if (walk.outcome.backend == nullptr || walk.outcome.backend->is_disabled)
+                return answer(walk, {.answer = model::Respond{503}});
         }
         walk.stage = static_cast<Walk::Stage>(std::to_underlying(walk.stage) + 1);
         walk.rule = walk.term = 0;
@@ -197,7 +221,7 @@ private:
 
     // Goes on until the set ends in a route or splits.
     void advance(Walk walk) {
-        while (!walk.has_ended && walk.stage != Walk::Stage::done) {
+        while (walk.stage != Walk::Stage::done) {
             const auto rules = rules_of(walk);
             if (walk.rule >= rules.size()) {
                 next_stage(walk);
@@ -220,8 +244,18 @@ private:
     std::string blocker_of(const Test& test, const Walk& walk) const {
         if (test.kind == Kind::unknown) return test.doubt;
         if (is_counter({test})) return "lvsd has no limit like this one";
+        if (test.kind == Kind::login || test.kind == Kind::certificate)
+            return "lvsd can only demand a login or a certificate, with `basic_auth` or `require_client_certificate`";
+        for (const auto& each : test.set.match.servers_up) {
+            if (reads_ == Reads::nothing)
+                return "a TCP service has one list of servers (add those of the fallback with `tier = 1`)";
+            if (counted_backend(each, file_) == nullptr) return "this file lacks the backend of `nbsrv`";
+        }
+        if (test.reads_http && reads_ != Reads::http)
+            return "lvsd reads no request in `mode tcp` (give the frontend and its backends `mode http`, and import "
+                   "again)";
         if (test.kind != Kind::requests || (!test.set.match.snis.empty() && reads_ != Reads::hello) ||
-            ((test.reads_http || !test.set.match.hosts.empty()) && reads_ != Reads::http))
+            (!test.set.match.hosts.empty() && reads_ != Reads::http))
             return "lvsd cannot test this in such a connection";
         if (test.reads_http && walk.is_at_response()) return "lvsd has no conditions about responses";
         if (!test.variable.empty() && std::ranges::count(walk.variables, test.variable) == 0)
@@ -236,10 +270,20 @@ private:
                                : rule.kind == Rule::Kind::use_backend && has_open_backends_;
     }
 
+    // The value that follows from the `bind`, or from the demands of earlier rules.
+    std::optional<bool> known_value(const Test& test, const Walk& walk) const {
+        const auto& rules = walk.outcome.route.rules;
+        if (test.kind == Kind::certificate && rules.needs_client_certificate) return true;
+        if (test.kind == Kind::login && rules.basic_auth.is_given() &&
+            std::ranges::includes(test.users, rules.basic_auth.users))
+            return true;
+        return constant_of(test, bind_, reads_);
+    }
+
     // Absent: it depends on the request.
     std::optional<bool> fixed_value(const Literal& literal, const Walk& walk, const Rule& rule) const {
         const auto& test = literal.test;
-        if (const auto value = constant_of(test, bind_, reads_)) return value;
+        if (const auto value = known_value(test, walk)) return value;
         if (const auto why = blocker_of(test, walk); !why.empty()) {
             doubt(rule, why + ", so the condition counts as false", is_safe(literal, rule, true));
             return false;
@@ -249,11 +293,11 @@ private:
             doubt(rule, "lvsd sees this header only in a valid upgrade");
         const auto& headers = walk.outcome.route.rules.request;
         const auto is_changed = [&test](const std::string& each) {
-            return lower(each.substr(0, each.find(':'))) == test.header &&
-                   !(test.reads_host_name && each.ends_with(": ${host}"));
+            return header_in(each) == test.header && !(test.reads_host_name && each.ends_with(": ${host}"));
         };
         if ((test.reads_path && walk.rewrite != nullptr) || std::ranges::any_of(headers.set, is_changed) ||
-            std::ranges::any_of(headers.add, is_changed) || std::ranges::any_of(headers.remove, is_changed))
+            std::ranges::any_of(headers.add, is_changed) || std::ranges::any_of(headers.remove, is_changed) ||
+            std::ranges::any_of(headers.replace, is_changed))
             doubt(rule, "an earlier rule changes the request, but lvsd compares the request as the client has sent it");
         return std::nullopt;
     }
@@ -276,12 +320,40 @@ private:
         });
     }
 
+    // A refusal of clients without a login or a certificate becomes the key that demands one. Removes that literal.
+    std::optional<model::Rules> as_demand(const Walk& walk, const Rule& rule, Term& term) const {
+        const auto lack = std::ranges::find_if(term, [&](const Literal& each) {
+            const bool is_demand =
+                each.test.kind == Kind::login || (each.test.kind == Kind::certificate && !rule.realm);
+            return is_demand && each.is_negated && !known_value(each.test, walk);
+        });
+        if (lack == term.end() || fixed_status(rule.answer) < 400) return std::nullopt;
+        auto rules = walk.outcome.route.rules;
+        auto& login = rules.basic_auth;
+        if (lack->test.kind == Kind::certificate) {
+            rules.needs_client_certificate = true;
+            if (rule.answer != model::RouteAction(model::Respond{403}))
+                doubt(rule, "a client without a certificate gets lvsd's page with status 403", true);
+        } else {
+            if (!login.is_given()) login = {.users = lack->test.users, .realm = rule.realm.value_or(login.realm)};
+            std::erase_if(login.users, [&lack](const std::string& each) {
+                return !std::ranges::binary_search(lack->test.users, each);
+            });
+            if (login.users.empty()) return std::nullopt;
+            if (!rule.realm) doubt(rule, "these clients get status 401", true);
+            if (changes(rules.request, "authorization")) doubt(rule, "lvsd reads the login as the client has sent it");
+        }
+        term.erase(lack);
+        return rules;
+    }
+
     // A refusal by address or by rate becomes `allow`, `deny` or `rate_limit`, and the requests go on. Removes the
     // literals that these keys replace.
     std::optional<model::Rules> as_keys(const Walk& walk, const Rule& rule, Term& term) const {
         auto rules = walk.outcome.route.rules;
         const auto* action = std::get_if<model::Respond>(&rule.answer);
-        if (rule.kind != Rule::Kind::answer || action == nullptr || action->status < 400) return std::nullopt;
+        if (rule.kind != Rule::Kind::answer || action == nullptr || action->status < 400 || rule.realm)
+            return std::nullopt;
         const auto counter = std::ranges::find_if(
             term, [](const Literal& each) { return each.test.kind == Kind::request_rate && !each.is_negated; });
         const auto is_exception = [](const Literal& each) { return is_about_clients(each) && each.is_negated; };
@@ -325,7 +397,10 @@ private:
     // and then all others.
     void split(Walk walk, const Rule& rule) {
         auto term = rule.condition[walk.term++];
-        const auto keys = as_keys(walk, rule, term);
+        const auto is_false = [&](const Literal& each) { return known_value(each.test, walk) == each.is_negated; };
+        if (std::ranges::any_of(term, is_false)) return stack_.push_back(std::move(walk));
+        auto keys = as_demand(walk, rule, term);
+        if (!keys) keys = as_keys(walk, rule, term);
         if (!rule.regex.empty() && !always_matches(rule.regex, walk.outcome.set))
             term.push_back({{.kind = Kind::requests, .set = {.regexes = {rule.regex}}, .reads_path = true}});
         std::expected<RequestSet, NoSet> inside = walk.outcome.set;
@@ -377,11 +452,37 @@ private:
         return text;
     }
 
+    // The variables of lvsd have the headers as they arrived.
+    void check_variables(const std::string& text, const Walk& walk, const Rule& rule) const {
+        using enum model::Variable;
+        const auto& rules = walk.outcome.route.rules;
+        const auto parsed = model::parse_template(filled(text, walk)).value_or(model::Template{});
+        for (const auto& part : parsed.parts) {
+            const auto name = part.variable == authority ? "host" : part.name;
+            if (name.empty()) continue;
+            const bool is_of_response = part.variable == response_header;
+            if (changes(is_of_response ? rules.response : rules.request, name))
+                doubt(rule, fmt::format("an earlier rule changes {}, but lvsd takes its first value", name),
+                      part.variable == authority);
+            if (part.variable == header || is_of_response)
+                scope_.note(rule.source->place, "lvsd takes all values of this header, and not only the last");
+            const auto is_set = [&rule](const std::string& each) {
+                return rule.source->text().contains("var(" + each + ')');
+            };
+            const bool needs_variable = walk.is_at_response() || rule.source->text().contains("var(");
+            if (!is_of_response && needs_variable && std::ranges::none_of(walk.variables, is_set))
+                doubt(rule, fmt::format("HAProxy lacks the request's header {} here, but lvsd has it", name));
+        }
+    }
+
     void answer(Walk& walk, const Rule& rule) const {
         auto& route = walk.outcome.route;
         route.action = rule.answer;
         auto* redirect = std::get_if<model::Redirect>(&route.action);
-        if (redirect != nullptr) redirect->url = filled(redirect->url, walk);
+        if (redirect != nullptr) {
+            check_variables(redirect->url, walk, rule);
+            redirect->url = filled(redirect->url, walk);
+        }
         if (redirect == nullptr || !redirect->url.contains("${path}")) {
             route.path = {};
             walk.rewrite = nullptr;
@@ -389,8 +490,11 @@ private:
         route.rules.request = route.rules.response = {};
         for (const auto& line : rule.answer_headers)
             route.rules.response.set.push_back(filled(line, walk));
-        walk.outcome.backend = nullptr;
-        walk.has_ended = true;
+        if (rule.realm)
+            doubt(rule, "lvsd cannot ask for a login like this, so it refuses these requests; see `basic_auth`", true);
+        walk.answering = std::exchange(walk.outcome.backend, nullptr);
+        walk.stage = Walk::Stage::backend_after;
+        walk.rule = walk.term = 0;
     }
 
     void act(Walk& walk, const Rule& rule) const {
@@ -427,7 +531,11 @@ private:
                              is_response);
             if (is_among(lower(rule.name), "connection keep-alive proxy-connection upgrade"))
                 return scope_.note(rule.source->place, "lvsd writes the headers about connections itself");
-            edit(is_response ? route.rules.response : route.rules.request, rule, filled(rule.value, walk));
+            auto& headers = is_response ? route.rules.response : route.rules.request;
+            if (rule.kind == Rule::Kind::replace_header && changes({headers.set, headers.add}, rule.name))
+                doubt(rule, "an earlier rule changes this header, too; join the two in one item");
+            check_variables(rule.value, walk, rule);
+            edit(headers, rule, filled(rule.value, walk));
         }
     }
 
@@ -459,6 +567,35 @@ void remove_needless(std::vector<Outcome>& routes) {
             if (!includes(routes[later].set, routes[i].set)) continue;
             routes.erase(routes.begin() + static_cast<std::ptrdiff_t>(i));
             break;
+        }
+}
+
+// The two routes of `monitor fail if { nbsrv(b) lt N }` become one with `monitor`.
+void join_monitor(std::vector<Outcome>& routes, const File& file) {
+    if (routes.size() < 2 || routes[0].set.match.servers_up.size() != 1) return;
+    const auto text = routes[0].set.match.servers_up.front();
+    const auto condition = model::parse_health_condition(text).value();
+    auto always = routes[0].set;
+    always.match.servers_up.clear();
+    if (!condition.is_below || condition.count == 0 || always != routes[1].set ||
+        fixed_status(routes[0].route.action) != 503)
+        return;
+    routes.erase(routes.begin());
+    routes[0].route.action = model::ToPool{.monitor = static_cast<std::uint32_t>(condition.count)};
+    routes[0].backend = counted_backend(text, file);
+    routes[0].only_counts = true;
+}
+
+// `servers_up` counts the servers of a route. A backend without one gets a route that never matches.
+void add_counted_routes(std::vector<Outcome>& routes, const File& file, const Scope& scope) {
+    for (auto i = routes.size(); i-- > 0;)
+        for (const auto& text : Words(routes[i].set.match.servers_up)) {
+            const auto* backend = counted_backend(text, file);
+            if (std::ranges::count(routes, backend, &Outcome::backend) != 0) continue;
+            routes.push_back({.route = {.match = {.servers_up = {backend->name + " < 0"}}},
+                              .backend = backend,
+                              .only_counts = true});
+            scope.at("routes").note({}, fmt::format("the route {} is only there to count its servers", backend->name));
         }
 }
 
@@ -563,8 +700,11 @@ private:
 std::vector<Outcome> routes_of(const Proxy& frontend, const Bind& bind, Reads reads, const File& file,
                                const Scope& scope) {
     auto out = Splitter(frontend, bind, reads, file, scope).run();
+    if (reads == Reads::http && frontend.monitor.size() == 2 && frontend.monitor.front().condition.size() == 1)
+        join_monitor(out, file);
     remove_needless(out);
     set_priorities(out);
+    add_counted_routes(out, file, scope);
     return out;
 }
 

@@ -33,7 +33,10 @@ public:
         const auto& word = line_.keyword();
         if (word == "http-request") return read_request_rule();
         if (word == "http-response" || word == "http-after-response")
-            return read_header_rule(1) && add(proxy_.response_rules);
+            return read_header_rule(1) && add(word == "http-response" ? proxy_.response_rules : proxy_.after_rules);
+        if (word == "monitor" && line_.peek() == "fail") return answer(503, 2) && add(proxy_.monitor_failures);
+        if (is_among(word, "reqidel rspidel"))
+            return read_old_removal() && add(word == "reqidel" ? proxy_.late_rules : proxy_.response_rules);
         if (word == "tcp-request") return read_tcp_rule();
         if (word == "redirect") return read_redirect(1) && add(proxy_.late_rules);
         if (word == "use_backend") return read_switch();
@@ -49,7 +52,12 @@ public:
         if (word != "monitor-uri" || !answer(200, 2)) return false;
         proxy_.monitor.clear();
         if (!add(proxy_.monitor)) return false;
-        proxy_.monitor.back().condition = {{{read_test({"path", line_.peek()}, file_)}}};
+        const auto& uri = line_.peek();
+        auto test = read_test({"path", uri.substr(0, uri.find('?'))}, file_);
+        if (uri.contains('?')) test.set.match.query = {uri.substr(uri.find('?') + 1)};
+        file_.scope.note(line_.place, "lvsd also answers the monitor's path if it has a further query");
+        proxy_.monitor.back().condition = {Term{Literal{test}}};
+        proxy_.monitor.back().answer = model::Respond{200, "Service ready.\n"};
         return true;
     }
 
@@ -87,6 +95,7 @@ private:
     bool read_header_rule(std::size_t at) {
         const auto& action = line_.peek(at);
         rule_.name = line_.peek(at + 1);
+        if (action == "replace-header") return read_replacement(at + 2);
         rule_.kind = action == "set-header"   ? Rule::Kind::set_header
                      : action == "add-header" ? Rule::Kind::add_header
                                               : Rule::Kind::del_header;
@@ -94,6 +103,26 @@ private:
         const auto value = action == "del-header" ? "" : read_format(line_.peek(at + 2), file_);
         rule_.value = value.value_or("");
         return value && is_among(action, "set-header add-header del-header");
+    }
+
+    bool read_replacement(std::size_t at) {
+        const auto value = read_format(line_.peek(at + 1), file_);
+        rule_.kind = Rule::Kind::replace_header;
+        rule_.header_regex = line_.peek(at);
+        rule_.value = with_groups(value.value_or(""));
+        next_ = at + 2;
+        return value && !rule_.header_regex.contains(" =>") && !rule_.value.contains('\\');
+    }
+
+    // rspidel ^Server:.*
+    bool read_old_removal() {
+        const auto& text = line_.peek();
+        const auto colon = text.find(':');
+        if (!text.starts_with('^') || colon == text.npos || !is_among(text.substr(colon), ": :.* :.*$")) return false;
+        rule_.kind = Rule::Kind::del_header;
+        rule_.name = text.substr(1, colon - 1);
+        next_ = 2;
+        return regex_for(rule_.name) == rule_.name;
     }
 
     bool read_old_header() {
@@ -132,17 +161,22 @@ private:
     bool read_rewrite() {
         const auto& action = line_.peek();
         rule_.kind = Rule::Kind::rewrite;
-        next_ = action == "set-path" ? 3 : 4;
+        next_ = action.starts_with("set-") ? 3 : 4;
         const auto& text = line_.peek(next_ - 1);
-        if (constexpr std::string_view kRegsub = "%[path,regsub(^";
-            action == "set-path" && text.starts_with(kRegsub) && text.ends_with(")]")) {
-            const auto arguments = arguments_of(text.substr(0, text.size() - 1), kRegsub.size() - 2);
+        if (const std::string_view regsub = action == "set-uri" ? "%[url,regsub(^" : "%[path,regsub(^";
+            next_ == 3 && text.starts_with(regsub) && text.ends_with(")]")) {
+            auto arguments = arguments_of(text.substr(0, text.size() - 1), regsub.size() - 2);
+            if (arguments.size() == 3 && arguments.back().empty()) arguments.pop_back();
+            const auto prefix = arguments[0].substr(1);
+            if (action == "set-uri" && (!prefix.starts_with('/') || regex_for(prefix) != prefix)) return false;
+            if (arguments.back().ends_with('/') && !prefix.contains("/?") && !prefix.ends_with('/'))
+                file_.scope.warn(line_.place, "where this rule makes two slashes of one, the server now gets only one");
             if (arguments.size() != 2 || arguments[0].find_first_of("(|") != std::string::npos) return false;
             std::tie(rule_.regex, rule_.value) = std::pair(arguments[0] + "(.*)", arguments[1] + "${1}");
             return true;
         }
         const auto value = read_format(text, file_);
-        if (!value) return false;
+        if (!value || action == "set-uri") return false;
         if (action == "replace-uri")
             return !line_.peek(2).contains("://") && rewrite_url(line_.peek(2), with_groups(*value));
         rule_.regex = action == "set-path" ? "" : line_.peek(2);
@@ -151,20 +185,22 @@ private:
     }
 
     bool read_redirect(std::size_t at) {
-        const auto& kind = line_.peek(at);
-        const auto target =
-            line_.keyword() == "redirect" ? std::optional(line_.peek(at + 1)) : read_format(line_.peek(at + 1), file_);
-        if (!target || !is_among(kind, "location prefix scheme")) return false;
-        std::string query = "${query}";
+        std::string kind, query = "${query}";
+        std::optional<std::string> target;
         rule_.kind = Rule::Kind::answer;
         auto& redirect = rule_.answer.emplace<model::Redirect>();
-        for (next_ = at + 2; is_among(line_.peek(next_), "code drop-query append-slash"); ++next_) {
-            if (line_.peek(next_) == "append-slash") return false;
-            if (line_.peek(next_) == "drop-query")
+        for (next_ = at; is_among(line_.peek(next_), "location prefix scheme code drop-query"); ++next_) {
+            const auto& word = line_.peek(next_);
+            if (word == "drop-query") {
                 query.clear();
-            else
-                redirect.status = static_cast<std::uint16_t>(parse_number(line_.peek(++next_)).value_or(0) % 1000);
+            } else if (const auto& value = line_.peek(++next_); word == "code") {
+                redirect.status = static_cast<std::uint16_t>(parse_number(value).value_or(0) % 1000);
+            } else {
+                kind = word;
+                target = line_.keyword() == "redirect" ? std::optional(value) : read_format(value, file_);
+            }
         }
+        if (!target) return false;
         if (redirect.status == 302) redirect.status = 0;
         redirect.url = kind == "location" ? *target
                        : kind == "scheme" ? *target + "://${authority}${path}" + query
@@ -185,7 +221,7 @@ private:
             if (const auto number = parse_number(value);
                 is_among(word, "status deny_status") && number && *number >= 200 && *number < 600)
                 respond.status = static_cast<std::uint16_t>(*number);
-            else if (word == "string" || (word == "lf-string" && !value.contains('%')) || files.size() == 1)
+            else if (word == "string" || word == "lf-string" || files.size() == 1)
                 respond.body = files.empty() ? value : files.front().text;
             else if (word == "content-type" && value != "text/plain")
                 rule_.answer_headers.push_back("Content-Type: " + value);
@@ -193,6 +229,8 @@ private:
                 rule_.answer_headers.push_back(value + ": " + *header);
             else if (word != "content-type")
                 return false;
+            if (word == "lf-string" && value.contains('%'))
+                file_.scope.warn(line_.place, "a `body` of lvsd is a fixed text; remove the parts with % from it");
             if (header) ++next_;
         }
         return true;
@@ -242,18 +280,18 @@ private:
             return read_answer(500) && add(proxy_.request_rules);
         }
         if (action == "auth") {
-            file_.scope.warn(line_.place, "lvsd has no logins, so it refuses the requests that would need one");
+            rule_.realm = line_.peek(2) == "realm" ? line_.peek(3) : proxy_.name;
             answer(403, line_.peek(2) == "realm" ? 4 : 2);
             return add(proxy_.request_rules);
         }
         next_ = 2;
         const bool is_known =
             action == "allow" ||
-            (action.ends_with("-header")                             ? read_header_rule(1)
-             : is_among(action, "set-path replace-path replace-uri") ? read_rewrite()
-             : action == "redirect"                                  ? read_redirect(2)
-             : action == "deny" || action == "return"                ? read_answer(action == "deny" ? 403 : 200)
-             : is_among(action, "reject silent-drop")                ? answer(403, 2)
+            (action.ends_with("-header")                                     ? read_header_rule(1)
+             : is_among(action, "set-path set-uri replace-path replace-uri") ? read_rewrite()
+             : action == "redirect"                                          ? read_redirect(2)
+             : action == "deny" || action == "return"                        ? read_answer(action == "deny" ? 403 : 200)
+             : is_among(action, "reject silent-drop")                        ? answer(403, 2)
                                                       : action.starts_with("track-sc") && read_tracking(1));
         if (is_among(action, "reject silent-drop"))
             file_.scope.note(line_.place, "lvsd refuses a request with status 403, instead of closing");

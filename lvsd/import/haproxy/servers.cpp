@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The lines `bind` and `server` of haproxy.cfg, and health checks.
-#include <fmt/core.h>
+// The lines `bind` and `server` of haproxy.cfg.
+#include <fmt/format.h>
 
 #include "lvsd/base/host.hpp"
 #include "lvsd/import/formats.hpp"
@@ -90,14 +90,18 @@ bool read_bind_option(const Statement& line, std::size_t& at, Bind& bind, std::s
     const auto& word = line.peek(at);
     if (word == "ssl") return bind.is_encrypted = true;
     if (word == "accept-proxy") return bind.accepts_proxy = true;
-    if (is_among(word, "v4v6 v6only transparent defer-accept tfo")) return true;
-    if (is_among(word, "name id maxconn backlog process thread shards")) return !line.take(++at).empty();
-    if (word == "crt") {
+    if (is_among(word, "v4v6 v6only transparent") || read_option_tuning(line, at)) return true;
+    if (word == "maxconn") {
+        bind.max_connections = connection_limit(line.take(++at));
+    } else if (word == "no-alpn") {
+        bind.offers_http2 = false;
+    } else if (word == "crt") {
         add_certificates(line.take(++at), bind, file);
     } else if (word == "crt-list") {
         read_certificate_list(line, line.take(++at), bind, file);
     } else if (word == "alpn" || word == "npn") {
         bind.alpn = line.take(++at);
+        bind.offers_http2 = bind.alpn.contains("h2");
     } else if (word == "ca-file") {
         bind.tls.client_ca.path = file.path_of(line.take(++at), file.ca_base);
     } else if (word == "crl-file") {
@@ -139,8 +143,11 @@ bool read_server_tls(const Statement& line, std::size_t& at, Server& out, File& 
         out.sni = "${host}";
     } else if (is_among(word, "proto alpn")) {
         out.speaks_http2 = value == "h2";  // with "h2,http/1.1" the server speaks both
+        if (word == "proto") out.forces_http2 = out.speaks_http2;
         if (word == "proto" && !is_among(value, "h1 h2")) return false;
-    } else if (!is_among(word, "ciphers ciphersuites ssl-min-ver check-alpn") || value == "TLSv1.3") {
+    } else if (word == "check-alpn" || (word == "check-proto" && is_among(value, "h1 h2"))) {
+        out.checks_http2 = value == "h2";
+    } else if (!is_among(word, "ciphers ciphersuites ssl-min-ver") || value == "TLSv1.3") {
         return is_among(word, "no-sslv3 no-tlsv10 no-tlsv11 no-tls-tickets force-tlsv12");
     }
     line.take(++at);
@@ -166,7 +173,7 @@ bool read_server_flag(const std::string& word, Server& out) {
     } else if (word == "disabled" || word == "enabled") {
         out.is_disabled = word == "disabled";
     } else {
-        return word == "tfo";
+        return false;
     }
     return true;
 }
@@ -199,12 +206,12 @@ bool read_server_value(const std::string& word, const std::string& value, Server
         out.closes_backup_sessions = true;
     } else if (word == "resolvers") {
         out.server.resolve = model::Resolve::follow;
+        out.resolvers = value;
     } else if (word == "slowstart" && time) {
         out.slow_start = std::min<Duration>(*time, std::chrono::hours(1));
     } else {
-        return is_among(word,
-                        "id init-addr resolve-prefer resolve-opts downinter minconn maxqueue pool-max-conn "
-                        "pool-purge-delay pool-low-conn");
+        return (word == "resolve-prefer" && value == "ipv4") || (is_among(word, "maxqueue minconn") && value == "0") ||
+               (word == "init-addr" && value.find_first_of(".:") == value.npos);
     }
     return true;
 }
@@ -229,120 +236,25 @@ bool read_server_address(const std::string& text, model::RealServer& out) {
     return true;
 }
 
-// ---- checks -----------------------------------------------------------------------------------------------
-
-void add_check_header(const std::string& name, const std::string& value, Params& params) {
-    if (lower(name) == "host") return void(params["host"] = value);
-    if (is_among(lower(name), "connection content-length")) return;
-    std::get<Words>(params.try_emplace("headers", Words()).first->second).push_back(name + ": " + value);
-}
-
-// Old versions had headers in the version: "HTTP/1.1\r\nHost: example.org".
-void read_http_check(const Statement& line, model::Check& check) {
-    check = {.kind = "http", .params = {{"status", std::vector<StatusRange>{{200, 399}}}}};
-    check.params["method"] = line.size() > 3 ? line.take(2) : "OPTIONS";
-    check.params["path"] = line.size() > 2 ? line.take(line.size() > 3 ? 3 : 2) : "/";
-    std::string rest;
-    for (std::size_t at = 4; at < line.size(); ++at)
-        rest += line.take(at) + ' ';
-    for (const auto header : lines_of(rest))
-        if (const auto colon = header.find(':'); colon != header.npos)
-            add_check_header(std::string(header.substr(0, colon)), std::string(trim(header.substr(colon + 1))),
-                             check.params);
-}
-
-std::optional<std::vector<StatusRange>> parse_statuses(const std::string& kind, std::string text) {
-    if (kind == "rstatus") {
-        for (const auto* rest : {"[0-9][0-9]", "[0-9]{2}", "\\d\\d", ".."})
-            if (const auto at = text.find(rest); at != text.npos) text.erase(at, std::string_view(rest).size());
-        if (text.find_first_not_of("^$()[]|2345") != text.npos) return std::nullopt;
+// Empty: those of /etc/resolv.conf.
+Words name_servers_of(const std::string& section, const File& file) {
+    const auto found = file.resolvers.find(section);
+    if (found == file.resolvers.end()) return {};
+    Words out;
+    for (const auto& line : found->second) {
+        if (line.keyword() != "nameserver") continue;
+        const auto [host, port] = split_address(line.peek(2).substr(line.peek(2).find('@') + 1));
+        const auto address = IpAddress::parse(host == "localhost" ? "127.0.0.1" : host);
+        const auto number = parse_port(port);
+        if (address && number)
+            out.push_back(to_string(Endpoint{*address, *number}));
+        else
+            file.scope.leave_out(line, "write its IP address and port into `name_servers`");
     }
-    std::vector<StatusRange> out;
-    for (const char c : kind == "rstatus" ? text : "")
-        if (const auto first = static_cast<std::uint16_t>(100 * (c - '0')); c >= '2' && c <= '5')
-            out.push_back({first, static_cast<std::uint16_t>(first + 99)});
-    for (const auto& item : kind == "status" ? split_flags(text) : Words()) {
-        const auto first = parse_number(item.substr(0, item.find('-'))),
-                   last = parse_number(item.substr(item.find('-') + 1));
-        if (!first || !last || *first < 100 || *last > 599 || *first > *last) return std::nullopt;
-        out.push_back({static_cast<std::uint16_t>(*first), static_cast<std::uint16_t>(*last)});
-    }
-    return out.empty() ? std::nullopt : std::optional(out);
-}
-
-bool read_expectation(const Statement& line, Params& params) {
-    const auto& kind = line.peek(2);
-    if (kind == "string" || kind == "rstring")
-        params[kind == "string" ? "body" : "body_regex"] = line.take(3);
-    else if (const auto statuses = parse_statuses(kind, line.peek(3)))
-        params["status"] = *statuses;
-    else
-        return false;
-    if (kind.ends_with("string") && param<std::vector<StatusRange>>(params, "status") == nullptr)
-        params["status"] = std::vector<StatusRange>{{200, 599}};
-    line.take(2);
-    line.take(3);
-    return true;
-}
-
-void read_check_step(const Statement& line, Proxy& proxy) {
-    auto& params = proxy.check_steps;
-    for (std::size_t at = 2; at < line.size(); ++at) {
-        const auto& word = line.peek(at);
-        if (is_among(word, "meth uri body") && line.peek() == "send") {
-            params[word == "meth" ? "method" : word == "uri" ? "path" : "send"] = line.take(at + 1);
-        } else if (word == "hdr" && !line.peek(at + 2).contains('%')) {
-            add_check_header(line.take(at + 1), line.take(at + 2), params);
-            line.take(at++);
-        } else if (const auto port = parse_port(line.peek(at + 1)); word == "port" && port) {
-            proxy.check_port = port;
-        } else if (word == "ssl" || word == "default" || word == "linger") {
-            proxy.checks_tls |= line.take(at) == "ssl";
-            continue;
-        } else if (word != "ver" && word != "comment") {
-            continue;
-        }
-        line.take(at);
-        line.take(++at);
-    }
-}
-
-// `step` names the kind of the line.
-void warn_if_repeated(const Statement& line, const std::string& step, Proxy& proxy, const Scope& scope) {
-    if (!proxy.single_steps.insert(step).second)
-        scope.warn(line.place,
-                   fmt::format("a check of lvsd has only one `{}`, so this one replaces the earlier one; add "
-                               "another check for that",
-                               step));
-}
-
-// lvsd sends one text and expects one.
-void read_dialogue(Params& params, const std::vector<const Statement*>& steps, const Scope& scope) {
-    for (const auto* step : steps) {
-        const bool sends = step->peek() == "send" && !params.contains("expect") && step->size() == 3;
-        const bool expects = step->peek(2) == "string" && !params.contains("expect") && step->size() == 4;
-        if (sends)
-            params["send"] = (params.contains("send") ? std::get<std::string>(params["send"]) : "") + step->peek(2);
-        if (expects) params["expect"] = step->peek(3);
-        if (!sends && !expects)
-            scope.warn(step->place,
-                       "this step of `tcp-check` is left out: a check of lvsd sends one text and expects one");
-    }
-}
-
-void add_check_tls(const Server& server, model::Check& out, const Scope& scope) {
-    out.kind = out.kind == "tcp" ? "tls" : out.kind == "http" ? "https" : out.kind;
-    if (out.kind == "redis" || out.kind == "ldap") out.params["tls"] = true;
-    if (!is_among(out.kind, "tls https redis ldap"))
-        return scope.warn(server.source->place, "the check of this server uses no TLS");
-    const auto& tls = server.tls;
-    const auto name = !server.check_name.empty() ? server.check_name : tls.name;
-    if (!name.empty()) out.params["server_name"] = name;
-    if (tls.verify == model::Verify::none || name.empty())
-        out.params["verify"] = false;
-    else if (!tls.ca.path.empty())
-        out.params["ca"] = tls.ca;
-    if (!tls.certificate.path.empty()) out.params["certificate"] = out.params["key"] = tls.certificate;
+    for (const auto& line : found->second)
+        if (line.keyword() == "parse-resolv-conf" && !out.empty())
+            file.scope.warn(line.place, "add the servers of /etc/resolv.conf to `name_servers`");
+    return out;
 }
 
 }  // namespace
@@ -360,11 +272,29 @@ bool read_tls_option(const Statement& line, std::size_t& at, model::TlsSettings&
     } else if (is_among(word, "ciphersuites curves ecdhe")) {
         line.take(++at);
         file.scope.note(line.place, "lvsd offers the usual curves, and the usual ciphers of TLS 1.3");
-    } else if (!is_among(word, "no-sslv3 no-tlsv10 no-tlsv11 force-tlsv12 no-tls-tickets prefer-client-ciphers")) {
+    } else if (is_among(word, "force-tlsv12 no-tls-tickets prefer-client-ciphers")) {
+        file.scope.note(line.place, "lvsd always has TLS 1.3 and session tickets, and its own order of ciphers counts");
+    } else if (!is_among(word, "no-sslv3 no-tlsv10 no-tlsv11")) {
         return false;
     }
     line.take(first);
     return true;
+}
+
+// OpenSSL skips such words, and lvsd takes them for mistakes.
+std::string known_ciphers(const Bind& bind, const File& file, const Scope& scope) {
+    const auto& has_cipher = file.options.has_cipher;
+    if (!has_cipher || !bind.is_encrypted) return bind.tls.ciphers;
+    Words known, unknown;
+    for (const auto& word : split_words(bind.tls.ciphers, ":,; "))
+        (word.find_first_of("!-+@") == 0 || has_cipher(std::string(word)) ? known : unknown).emplace_back(word);
+    const auto place = bind.source->place;
+    if (!unknown.empty())
+        scope.at("ciphers").note(place, fmt::format("OpenSSL here lacks {}", fmt::join(unknown, ", ")));
+    const auto out = fmt::format("{}", fmt::join(known, ":"));
+    if (!out.empty() && has_cipher(out)) return out;
+    scope.warn(place, "the list has no cipher of TLS 1.2, so lvsd offers its own; see `ciphers` and `tls_min_version`");
+    return model::TlsSettings().ciphers;
 }
 
 void read_bind(const Statement& line, Proxy& proxy, File& file) {
@@ -391,7 +321,12 @@ void read_bind(const Statement& line, Proxy& proxy, File& file) {
         file.scope.unsafe(line.place, "without `client_ca`, lvsd asks no client for a certificate");
     if (verify == "none") bind.tls.client_ca = {};
     if (verify == "optional") bind.tls.client_certificate = model::ClientCertificate::optional;
-    if (!bind.is_encrypted) bind.tls = {};
+    if (!bind.is_encrypted) {
+        bind.tls = {};
+        bind.certificates.clear();
+        bind.alpn.clear();
+        bind.offers_http2 = true;
+    }
     proxy.binds.push_back(std::move(bind));
 }
 
@@ -401,7 +336,8 @@ void read_server(const Statement& line, Proxy& proxy, File& file) {
     const std::size_t first = line.keyword() == "server" ? 3 : line.keyword() == "server-template" ? 4 : 1;
     for (auto at = first; at < line.size(); ++at) {
         const auto word = at;
-        if (read_server_flag(line.peek(at), server) || read_server_tls(line, at, server, file)) {
+        if (read_server_flag(line.peek(at), server) || read_server_tls(line, at, server, file) ||
+            read_option_tuning(line, at)) {
             line.take(word);
         } else if (read_server_value(line.peek(at), line.peek(at + 1), server)) {
             line.take(word);
@@ -417,66 +353,8 @@ void read_server(const Statement& line, Proxy& proxy, File& file) {
         line.take(at);
     if (first == 1) return void(proxy.default_server = std::move(server));
     server.server.name = Draft::valid_name(line.peek());
+    if (!server.server.host.empty()) server.server.name_servers = name_servers_of(server.resolvers, file);
     proxy.servers.push_back(std::move(server));
-}
-
-bool read_check(const Statement& line, Proxy& proxy, File& file) {
-    static const std::map<std::string, std::string, std::less<>> kinds{
-        {"tcp-check", "tcp"},     {"ssl-hello-chk", "tls"}, {"mysql-check", "mysql"}, {"pgsql-check", "postgres"},
-        {"redis-check", "redis"}, {"smtpchk", "smtp"},      {"ldap-check", "ldap"}};
-    const auto &word = line.keyword(), &name = line.peek();
-    if (word == "option" && name == "httpchk") {
-        read_http_check(line, proxy.check);
-    } else if (word == "option" && kinds.contains(name)) {
-        proxy.check = {.kind = kinds.at(name)};
-        if (name == "ssl-hello-chk") proxy.check.params["verify"] = false;
-        if (line.take_if(2, "user")) proxy.check.params["user"] = line.take(3);
-        if (name == "smtpchk" && line.size() == 4) proxy.check.params["helo"] = line.peek(3);
-        if (name == "smtpchk" || name == "mysql-check") take_from(line, 2);
-    } else if (word == "no" && name == "option" && (line.peek(2) == "httpchk" || kinds.contains(line.peek(2)))) {
-        proxy.check = {.kind = "tcp"};
-        line.take(2);
-    } else if (word == "http-check" && name == "expect") {
-        if (!read_expectation(line, proxy.check_steps)) return false;
-        warn_if_repeated(line, "expect " + line.peek(2), proxy, file.scope);
-    } else if ((word == "http-check" && name == "send") || (word.ends_with("p-check") && name == "connect")) {
-        read_check_step(line, proxy);
-        warn_if_repeated(line, name, proxy, file.scope);
-    } else if (word == "tcp-check" && is_among(name, "send expect")) {
-        proxy.dialogue.push_back(&line);
-        take_from(line, 2);
-    } else if (word.ends_with("p-check") && is_among(name, "comment send-state")) {
-        file.scope.drop(line, false, "a check of lvsd has no comment, and sends no state");
-    } else {
-        return false;
-    }
-    line.take(0);
-    line.take(1);
-    return true;
-}
-
-std::vector<model::Check> checks_of(const Server& server, const Proxy& backend, const Scope& scope) {
-    std::vector<model::Check> out;
-    if (server.is_checked) {
-        auto& check = out.emplace_back(server.check);
-        check.kind = backend.check.kind;
-        check.params = check.kind == "http" ? backend.check_steps : Params();
-        check.params.insert(backend.check.params.begin(), backend.check.params.end());
-        if (check.kind == "tcp") read_dialogue(check.params, backend.dialogue, scope);
-        const auto timeout = backend.timeouts.find("check");
-        check.timeout = std::clamp<Duration>(timeout != backend.timeouts.end() ? timeout->second : check.interval,
-                                             std::chrono::milliseconds(1), std::chrono::hours(1));
-        check.fast_interval = std::min(check.fast_interval, check.interval);
-        const bool is_same_target = !check.port && !check.address && !backend.check_port;
-        if (backend.check_port) check.port = backend.check_port;
-        if (backend.checks_tls || server.checks_tls.value_or(server.tls.is_on && is_same_target))
-            add_check_tls(server, check, scope);
-        if (server.checks_proxy && !is_same_target)
-            check.proxy_protocol = std::max(server.proxy_protocol, model::ProxyProtocol::v1);
-    }
-    if (server.has_agent)
-        out.push_back({.kind = "agent", .interval = server.agent_interval, .port = server.agent_port});
-    return out;
 }
 
 }  // namespace lvs::import_from::haproxy

@@ -34,8 +34,12 @@ Duration within_limits(std::optional<Duration> time) {
 }
 
 // 0 is no limit.
-std::uint32_t higher_limit(std::uint32_t a, std::uint32_t b) {
-    return a == 0 || b == 0 ? 0 : std::max(a, b);
+std::uint32_t stricter_limit(std::uint32_t a, std::uint32_t b) {
+    return a == 0 || b == 0 ? a + b : std::min(a, b);
+}
+
+bool is_persistent(const Proxy& backend) {
+    return backend.sticks_to_client || backend.scheduler == "mh" || (backend.is_http && !backend.cookie.empty());
 }
 
 // The value that all items have.
@@ -115,10 +119,18 @@ public:
         out_.family = bind_.addresses.front().address.family();
         out_.certificates = bind_.certificates;
         out_.tls = bind_.tls;
+        out_.tls.ciphers = known_ciphers(bind_, file_, scope_);
+        out_.proxy.max_connections = stricter_limit(
+            bind_.max_connections, stricter_limit(frontend_.max_connections, file_.proxy.max_connections));
+        if (frontend_.has_log && !frontend_.logs_only_errors) out_.proxy.access_log = model::AccessLog::text;
         if (bind_.accepts_proxy) out_.proxy.proxy_protocol_from = {*parse_prefix("0.0.0.0/0"), *parse_prefix("::/0")};
         read_admission(frontend_, bind_, reads, file_, scope_, out_.proxy);
         reads_http ? make_http(outcomes) : by_name ? make_passed(outcomes) : make_tcp(outcomes);
-        settle_backends(reads_http);
+        for (const auto& each : outcomes)
+            if (backends_.contains(each.backend) && !each.only_counts) check_mode(*each.backend, reads_http);
+        settle_backends();
+        for (const auto& fault : file_.options.tls_faults ? file_.options.tls_faults(out_) : Words())
+            scope_.warn(bind_.source->place, fault);
         return std::move(out_);
     }
 
@@ -142,7 +154,8 @@ private:
         out_.forward = model::Forward::proxy;
         out_.plane = model::TcpPlane{};
         out_.scheduler = backend.scheduler;
-        out_.retry = backend.retries;
+        out_.retry = backend.retries != 0 && (backend.redispatches || !is_persistent(backend));
+        out_.route_settings.retries = backend.retries;
         out_.group = group_of(backend);
         out_.persistence = out_.group.persistence;
         out_.route_settings.tls = tls_of(backend);
@@ -157,19 +170,35 @@ private:
     void make_passed(std::vector<Outcome>& outcomes) {
         out_.late_binding = model::LateBindingMode::off;  // the servers go on seeing the director's address
         out_.scheduler = model::Pool().scheduler;
-        for (auto& [set, route, backend] : outcomes) {
+        for (auto& [set, route, backend, only_counts] : outcomes) {
             if (!route.match.passes_tls()) route.match.snis = {"*"};
             if (backend == nullptr && &route == &outcomes.back().route) continue;
             route.action = model::ToPool{};
             route.path = {};
             add(std::move(route), backend);
         }
+        if (!out_.routes.empty()) out_.route_settings.retries = out_.routes.back().settings.retries;
+        for (auto& route : out_.routes)
+            if (!route.settings.retries) route.settings.retries = out_.route_settings.retries;
     }
 
     void make_http(std::vector<Outcome>& outcomes) {
         auto& proxy = out_.proxy;
         out_.scheduler = model::Pool().scheduler;
         proxy.x_forwarded = false;
+        if (!common(bind_.addresses, [](const Endpoint& each) { return each.address.family(); }))
+            scope_.note(bind_.source->place, "headers name an IPv4 client as 192.0.2.1, and never as ::ffff:192.0.2.1");
+        if (!frontend_.is_http && has_test(frontend_.switches, [](const Test& each) { return each.reads_http; }))
+            warn(frontend_,
+                 "in `mode tcp`, HAProxy could choose the backend before the request had arrived; lvsd tests every "
+                 "request");
+        proxy.max_header_size = file_.proxy.max_header_size;
+        proxy.max_headers = file_.proxy.max_headers;
+        proxy.speaks_http2 = bind_.is_encrypted ? bind_.offers_http2 : frontend_.takes_plain_http2;
+        if (proxy.speaks_http2) proxy.http2_max_streams = file_.proxy.http2_max_streams;
+        if (bind_.is_encrypted && bind_.offers_http2 && bind_.alpn.empty())
+            scope_.note(bind_.source->place,
+                        "lvsd offers HTTP/2, as HAProxy does since 2.8; `http2 = false` stops that");
         proxy.header_timeout =
             within_limits(timeout_of(frontend_, {"http-request", "client"}).value_or(proxy.header_timeout));
         proxy.idle_timeout = within_limits(
@@ -182,19 +211,33 @@ private:
             .note({},
                   "as in HAProxy, clients can send X-Forwarded-For and the like to the servers; remove this key to "
                   "stop that");
-        scope_.at("routes").note(
-            {}, "unlike HAProxy, lvsd normalises a path before it compares it: //a/../%61dmin is /admin");
-        for (auto& [set, route, backend] : outcomes) {
+        scope_.at("routes").note({},
+                                 "unlike HAProxy, lvsd normalises a path before it compares, rewrites or redirects it: "
+                                 "//a/../%61dmin is /admin");
+        for (auto& [set, route, backend, only_counts] : outcomes) {
             if (backend != nullptr) {
                 add_pages(backend->error_files, frontend_.error_files, route.rules);
-                route.action = model::ToPool{.sticky_cookie = backend->cookie};
+                if (monitored_servers(route.action) == 0)
+                    route.action = model::ToPool{.sticky_cookie = backend->cookie};
                 route.settings = {speaks_http2(*backend) ? model::ServerProtocol::http2 : model::ServerProtocol::http1,
                                   within_limits(timeout_of(*backend, {"server"})), 0, backend->hash_by,
                                   tls_of(*backend)};
+                add_compression(backend->compression, route);
             }
             add(std::move(route), backend);
         }
         lift_common_keys();
+    }
+
+    // The types of the backend count more than those of the frontend.
+    void add_compression(const Compression& back, model::HttpRoute& route) const {
+        const auto& front = frontend_.compression;
+        if (!front.is_on && !back.is_on) return;
+        const auto& types = back.types.empty() ? front.types : back.types;
+        const std::set<std::string> distinct(types.begin(), types.end());
+        route.settings.compression = {true, types.empty() ? Words{"*"} : Words(distinct.begin(), distinct.end()),
+                                      file_.compress_level, std::max(front.min_size, back.min_size)};
+        if (front.offloads || back.offloads) route.rules.request.remove.emplace_back("Accept-Encoding");
     }
 
     // Keys that every route has go into the service.
@@ -217,9 +260,20 @@ private:
         lift(all, &model::Rules::deny);
         // In a service, the exceptions from the rate are also exempt from the limit of connections.
         if (out_.proxy.max_client_connections == 0) lift(all, &model::Rules::rate_limit);
-        if (!served.empty()) out_.route_settings.timeout = served.back()->settings.timeout;
+        lift(all, &model::Rules::basic_auth);
+        if (!served.empty()) {
+            out_.route_settings.timeout = served.back()->settings.timeout;
+            out_.route_settings.retries = served.back()->settings.retries;
+        }
+        const auto compression =
+            common(served, [](const model::HttpRoute* each) { return each->settings.compression; });
+        if (compression) out_.route_settings.compression = *compression;
         for (auto* route : all)
             if (!takes_servers(*route)) route->settings = out_.route_settings;
+    }
+
+    static model::ProxyProtocol header_of(const Proxy* backend) {
+        return backend->servers.empty() ? model::ProxyProtocol::off : backend->servers.front().proxy_protocol;
     }
 
     bool speaks_http2(const Proxy& backend) const {
@@ -268,6 +322,11 @@ private:
             route.name = Draft::valid_name(backend->name);
             for (int number = 2; !route_names_.insert(route.name).second; ++number)
                 route.name = fmt::format("{}-{}", Draft::valid_name(backend->name), number);
+            route.settings.retries = backend->retries;
+            if (!common(backends_, header_of)) route.settings.proxy_protocol = header_of(backend);
+            if (!backend->redispatches && backend->retries != 0 && is_persistent(*backend))
+                scope_.note(backend->head->place,
+                            "a client whose server refuses it gets another one, as with `option redispatch`");
             pool.group = group_of(*backend);
             pool.scheduler = backend->scheduler;
             pool.servers = add_servers(with_database_check(*backend, file_, scope_));
@@ -299,7 +358,12 @@ private:
                 scope_.note(each.source->place, "a server that is listed twice counts once");
                 continue;
             }
-            server.checks = *(out.emplace_back(server.address, server.host).checks = checks_of(each, backend, scope_));
+            server.checks =
+                *(out.emplace_back(server.address, server.host).checks = checks_of(each, backend, file_, scope_));
+            out.back().weight = server.weight;
+            out.back().upper_threshold = server.upper_threshold;
+            const auto* owner = owners_.try_emplace({server.host, server.address}, backend.head).first->second;
+            out_.proxy.separates_limits |= owner != backend.head && server.upper_threshold != 0;
             const auto known = std::ranges::find_if(
                 out_.servers, [&](const auto& other) { return is_same(other.host, other.address); });
             known == out_.servers.end() ? out_.servers.push_back(std::move(server)) : merge(*known, server, each);
@@ -311,14 +375,12 @@ private:
         if (known.cookie.empty()) known.cookie = server.cookie;
         for (const auto& check : server.checks)
             if (std::ranges::count(known.checks, check) == 0) known.checks.push_back(check);
-        if (std::tie(known.weight, known.tier, known.upper_threshold) !=
-                std::tie(server.weight, server.tier, server.upper_threshold) ||
+        if (known.tier != server.tier || known.name_servers != server.name_servers ||
             (!server.cookie.empty() && server.cookie != known.cookie))
-            scope_.warn(source.source->place,
-                        "another backend has this server, too; in lvsd it has one weight, tier, limit and cookie");
-        if (server.weight == Weight::of(0) && known.weight != server.weight)
-            scope_.unsafe(source.source->place, "this server got no requests from this backend, and now gets them");
-        known.upper_threshold = higher_limit(known.upper_threshold, server.upper_threshold);
+            scope_.warn(
+                source.source->place,
+                "another backend has this server, too; in lvsd it has one tier, cookie and list of name servers");
+        known.upper_threshold = std::max(known.upper_threshold, server.upper_threshold);
     }
 
     void settle_checks() {
@@ -335,11 +397,17 @@ private:
         }
     }
 
+    void check_mode(const Proxy& backend, bool reads_http) const {
+        if (backend.is_http != reads_http) unsafe(backend, "its mode differs from that of the other backends");
+        const auto accepts = [](const Rule& each) { return each.kind == Rule::Kind::accept; };
+        if (&backend != &frontend_ && !std::ranges::all_of(backend.content_rules, accepts))
+            unsafe(backend, "the rules of `tcp-request` in a backend are left out");
+    }
+
     // HAProxy has these settings for each backend, and lvsd for each service.
-    void settle_backends(bool reads_http) {
+    void settle_backends() {
         settle_checks();
         auto& proxy = out_.proxy;
-        std::set<model::ProxyProtocol> protocols;
         Duration connect{}, queue{}, stream{};
         for (const auto* backend : backends_) {
             connect = std::max(connect, timeout_of(*backend, {"connect"}).value_or(proxy.connect_timeout));
@@ -348,12 +416,10 @@ private:
                                          timeout_of(*backend, {"server"}).value_or(days(2)));
             stream = std::max(stream, timeout_of(*backend, {"tunnel"}).value_or(either));
             proxy.transparent |= backend->is_transparent;
-            if (backend->is_http != reads_http) unsafe(*backend, "its mode differs from that of the other backends");
-            const auto accepts = [](const Rule& each) { return each.kind == Rule::Kind::accept; };
-            if (backend != &frontend_ && !std::ranges::all_of(backend->content_rules, accepts))
-                unsafe(*backend, "the rules of `tcp-request` in a backend are left out");
             for (const auto& server : backend->servers) {
-                protocols.insert(server.proxy_protocol);
+                if (server.proxy_protocol != header_of(backend))
+                    unsafe(*backend,
+                           "in lvsd all its servers get the same version of the PROXY protocol, or none does");
                 if (out_.select == model::Select::one) continue;
                 out_.slow_start = std::max(out_.slow_start, server.slow_start);
                 if (server.closes_backup_sessions)
@@ -362,10 +428,7 @@ private:
                     scope_.note(server.source->place, "lvsd lets the requests on a failed server finish");
             }
         }
-        if (protocols.size() > 1)
-            unsafe(frontend_,
-                   "in a service of lvsd, all servers get the same version of the PROXY protocol, or none does");
-        if (!protocols.empty()) proxy.proxy_protocol = *protocols.begin();
+        proxy.proxy_protocol = common(backends_, header_of).value_or(model::ProxyProtocol::off);
         if (out_.family == Family::ipv6) out_.persistence_prefix = 128;
         if (std::ranges::any_of(out_.servers, [](const auto& each) { return !each.host.empty(); }))
             scope_.note({}, "each address of a host name is a server");
@@ -384,40 +447,17 @@ private:
     model::VirtualService out_;
     std::set<const Proxy*> backends_;  // they point into one list, so their order is that of the file
     std::set<std::string> route_names_;
+    std::map<std::pair<std::string, Endpoint>, const Statement*> owners_;  // the first backend of each server
 };
 
-// A service has one limit for a server, the highest of its backends. The users of a group count together, so one with a
-// lower limit would starve.
-void align_limits(std::span<model::VirtualService> services, Draft& draft) {
-    using Use = std::pair<const model::VirtualService*, model::RealServer*>;
-    std::map<std::tuple<std::string, std::string, Endpoint>, std::vector<Use>> uses;  // by group and server
-    for (auto& service : services) {
-        std::map<std::pair<std::string, Endpoint>, model::RealServer*> servers;
-        for (auto& server : service.servers) {
-            servers[{server.host, server.address}] = &server;
-            if (!service.group.name.empty())
-                uses[{service.group.name, server.host, server.address}].emplace_back(&service, &server);
-        }
-        for (const auto& pool : service.pools)
-            for (const auto& each : pool.servers)
-                uses[{pool.group.name, each.host, each.endpoint()}].emplace_back(
-                    &service, servers.at({each.host, each.endpoint()}));
-    }
-    for (bool has_changed = true; std::exchange(has_changed, false);)
-        for (const auto& [key, users] : uses) {
-            auto limit = users.front().second->upper_threshold;
-            for (const auto& [service, server] : users)
-                limit = higher_limit(limit, server->upper_threshold);
-            for (const auto& [service, server] : users) {
-                const auto own = std::exchange(server->upper_threshold, limit);
-                if (own == limit) continue;
-                has_changed = true;
-                draft.warn({}, {"virtual_service." + service->name, ""},
-                           fmt::format("server {} of backend {} had `maxconn {}`; another backend has it, too, and in "
-                                       "lvsd the higher limit counts for both",
-                                       server->name, std::get<0>(key), own));
-            }
-        }
+// Each service of lvsd counts for itself. A low limit protects servers, and a high one only HAProxy's memory.
+void explain_shared_limit(std::uint32_t limit, std::size_t services, Place place, const Scope& scope) {
+    constexpr std::uint32_t kLow = 1000;
+    if (limit == 0 || services < 2) return;
+    const auto text = fmt::format(
+        "`maxconn {}` now counts for each of {} services; to keep the sum, divide it among their `max_connections`",
+        limit, services);
+    limit < kLow ? scope.warn(place, text) : scope.note(place, text);
 }
 
 // A group needs no `queue_timeout` if all its services have the same one.
@@ -454,8 +494,9 @@ void inline_groups(std::span<model::VirtualService> services) {
 }
 
 bool reads_port(const Proxy& proxy) {
-    for (const auto* rules : {&proxy.connection_rules, &proxy.session_rules, &proxy.content_rules, &proxy.request_rules,
-                              &proxy.late_rules, &proxy.switches, &proxy.response_rules})
+    for (const auto* rules :
+         {&proxy.connection_rules, &proxy.session_rules, &proxy.content_rules, &proxy.request_rules, &proxy.late_rules,
+          &proxy.switches, &proxy.response_rules, &proxy.after_rules, &proxy.monitor})
         if (has_test(*rules, [](const Test& each) { return each.kind == Test::Kind::port; })) return true;
     return false;
 }
@@ -469,7 +510,8 @@ std::vector<Bind> services_of(const Proxy& frontend, bool splits_ports) {
         for (const auto& each : bind.addresses)
             all.emplace(each, &bind);
     const auto options_of = [](const Bind& each) {
-        return std::tie(each.is_encrypted, each.accepts_proxy, each.certificates, each.tls);
+        return std::tie(each.is_encrypted, each.accepts_proxy, each.certificates, each.tls, each.offers_http2,
+                        each.max_connections);
     };
     const auto is_star = [&](const Endpoint& at) {
         return at.address.is_unspecified() && std::ranges::all_of(model::wildcards(at.port), [&](const Endpoint& each) {
@@ -481,8 +523,8 @@ std::vector<Bind> services_of(const Proxy& frontend, bool splits_ports) {
             if (taken.contains(address)) continue;
             const auto fits = [&](const Bind& other) {
                 const auto& first = other.addresses.front();
-                return options_of(other) == options_of(bind) && !is_star(first) && !is_star(address) &&
-                       first.address.family() == address.address.family() &&
+                return options_of(other) == options_of(bind) && bind.max_connections == 0 && !is_star(first) &&
+                       !is_star(address) && first.address.family() == address.address.family() &&
                        (!splits_ports || first.port == address.port);
             };
             auto found = std::ranges::find_if(out, fits);
@@ -514,6 +556,7 @@ std::vector<Statement> import_haproxy(const SourceFile& source, const Options& o
             draft.note(frontend.head->place, {}, fmt::format("`{}` is disabled, and is left out", frontend.name));
         const auto binds =
             frontend.is_disabled ? std::vector<haproxy::Bind>() : haproxy::services_of(frontend, splits_ports);
+        haproxy::explain_shared_limit(frontend.max_connections, binds.size(), frontend.head->place, file.scope);
         for (const auto& bind : binds) {
             const auto port = binds.size() > 1 ? fmt::format("-{}", bind.addresses.front().port) : "";
             const auto name = draft.name("virtual_service", frontend.name + port);
@@ -522,7 +565,7 @@ std::vector<Statement> import_haproxy(const SourceFile& source, const Options& o
         }
     }
     const auto services = std::span(draft.config.services).subspan(earlier);
-    haproxy::align_limits(services, draft);
+    haproxy::explain_shared_limit(file.proxy.max_connections, services.size(), {}, file.scope);
     haproxy::inline_queue_timeouts(services);
     haproxy::inline_groups(services);
     haproxy::import_mail(file, services);

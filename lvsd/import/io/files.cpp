@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Reads the file to import, and the files that it includes. Finds the programs, users and addresses that they name.
+#include <crypt.h>
 #include <glob.h>
 #include <ifaddrs.h>
 #include <netinet/in.h>
@@ -11,8 +12,12 @@
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
+#include <memory>
 
 #include "lvsd/import/import.hpp"
+#include "lvsd/model/model.hpp"
+#include "lvsd/proxy/io/certificate.hpp"
+#include "lvsd/proxy/io/server_tls.hpp"
 #include "lvsd/runtime/read_script.hpp"
 
 namespace lvs::import_from {
@@ -96,6 +101,35 @@ bool has_address(const IpAddress& address) {
     return !interfaces_with(address).empty();
 }
 
+std::string hash_password(const std::string& password) {
+    const char* salt = ::crypt_gensalt("$6$", 0, nullptr, 0);
+    const char* hash = salt != nullptr ? ::crypt(password.c_str(), salt) : nullptr;
+    return hash != nullptr ? hash : "";
+}
+
+// The faults that lvsd finds only after it has parsed the file. The parser reports a missing authority or key.
+std::vector<std::string> tls_faults(const model::VirtualService& service) {
+    std::vector<std::string> out;
+    for (const auto& pattern : service.certificates) {
+        const auto found = read_matching(pattern);
+        if (found.empty() || !found.front().text.contains("BEGIN CERTIFICATE"))
+            out.push_back("no certificate can be read from " + pattern + "; put one there");
+    }
+    if (const auto text = read(service.tls.client_ca.path))
+        if (const auto added = proxy::add_authorities(proxy::TrustStore(X509_STORE_new()).get(), *text); !added)
+            out.push_back("lvsd refuses the file of `client_ca`: " + added.error().context);
+    std::vector<model::ServerTls> all{service.route_settings.tls};
+    for (const auto& route : service.routes)
+        if (std::ranges::count(all, route.settings.tls) == 0) all.push_back(route.settings.tls);
+    for (auto& tls : all) {
+        for (auto* file : {&tls.ca, &tls.certificate})
+            if (const auto text = read(file->path)) file->text = std::make_shared<const std::string>(*text);
+        if (!tls.ca.text && !tls.certificate.text) continue;
+        if (const auto fault = proxy::tls_fault(tls); !fault.empty()) out.push_back("lvsd refuses a file: " + fault);
+    }
+    return out;
+}
+
 }  // namespace
 
 Result<Imported> import_files(const std::vector<std::string>& paths, std::span<const KindSpec> kinds,
@@ -106,6 +140,9 @@ Result<Imported> import_files(const std::vector<std::string>& paths, std::span<c
                     has_user,        has_address,   std::filesystem::current_path(ignored)};
     options.interfaces_with = interfaces_with;
     options.read_script = read_script;
+    options.has_cipher = [](const std::string& list) { return proxy::cipher_fault(list).empty(); };
+    options.tls_faults = tls_faults;
+    options.hash_password = hash_password;
     for (const auto& path : paths) {
         const auto text = read(path);
         if (!text) return std::unexpected(text.error());

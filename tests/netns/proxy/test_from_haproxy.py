@@ -177,6 +177,9 @@ ACTIONS = ("deny", "deny deny_status 404", "allow", "set-header X-Tag %[src]:%[d
            "redirect location /new code 307", "redirect prefix /p", "redirect scheme https code 301", "return status 200 content-type text/plain string ok")
 REWRITES = ("", "", r"http-request replace-path ^/a/(.*) /\1", "http-request set-path /in%[path]", r"http-request replace-path /b(.*) /c\1 if METH_POST",
             "http-request set-path %[path,regsub(^/a,/z)]", "http-request set-path /fixed if { path_end .php }")
+COPIES = (r"http-request replace-header X-Env ^(.*)ta \1-%[src]", r"http-request replace-header Host ^shop\.(.*) \1",
+          "http-request set-header X-Copy a%[req.hdr(x-env)]", r"http-response replace-header Server ^mi(.*) e\1")
+LAST_RULES = ("", "http-after-response set-header Strict-Transport-Security 1", "http-after-response add-header Strict-Transport-Security 2 if { ssl_fc }")
 
 
 def random_file(dice) -> str:
@@ -193,6 +196,8 @@ def random_file(dice) -> str:
              dice.choice(("", "default_backend b1", "default_backend b1")), dice.choice(("", "http-response set-header Server front if { ssl_fc }"))]
     for n in (1, 2, 3):
         lines += [f"backend b{n}", dice.choice(REWRITES), dice.choice(("", "http-response add-header Server %[srv_name]")), f"server s{n} 192.0.2.1{n}:8080"]
+    for section, choices in (("frontend f", LAST_RULES), ("backend b1", COPIES), ("backend b2", COPIES + LAST_RULES)):
+        lines.insert(lines.index(section) + 1, dice.choice(choices))
     return "\n".join(lines) + "\n"
 
 

@@ -83,12 +83,14 @@ TEST(HaproxyDatabases, EachConditionOfRedisIsAKeyOrALook) {
         expect_keys(expecting(kAsksRole, text), {kReplica, "require_replication = false"}, {"LOOK", kOne});
     expect_keys(expecting(kAsksRole, "string master_link_status:up"), {kReplica}, {"LOOK", "require_replication"});
     expect_keys(expecting(kAsksRole, "rstring connected_slaves:[1-9]"), {"LOOK: `connected_slaves`"}, {});
-    expect_keys(expecting("tcp-check send PING\\n\n", "string PONG"), {"expect = \"PONG\""}, {"LOOK", "redis"});
+    expect_keys(expecting("option tcp-check\ntcp-check send PING\\n\n", "string PONG"), {"expect = \"PONG\""},
+                {"LOOK", "redis"});
 }
 
 TEST(HaproxyDatabases, ASecondConditionOfAnyCheckIsNotLostSilently) {
     expect_keys(database("80", "option httpchk\nhttp-check expect string a\nhttp-check expect string b"), {"LOOK"}, {});
-    expect_keys(database("80", "tcp-check connect port 81\ntcp-check connect port 82"), {"LOOK"}, {});
+    expect_keys(database("80", "option tcp-check\ntcp-check connect port 81\ntcp-check connect port 82"),
+                {"port = 81", "port = 82"}, {"LOOK"});
     expect_keys(database("6379", "tcp-check connect\n" + kWantsMaster + "tcp-check connect port 26379"), {"LOOK"}, {});
 }
 
@@ -97,7 +99,8 @@ TEST(HaproxyDatabases, TheVotesOfSentinelsBecomeOneCheck) {
         std::string rules, backends;
         for (const auto* name : {"a", "b"}) {
             rules += fmt::format("use-server {0} if {{ srv_is_up({0}) }} {{ nbsrv(names_{0}) {1} }}\n", name, votes);
-            backends += fmt::format("backend names_{}\ntcp-check send \"AUTH right\\r\\n{}\\r\\n\"\n", name, command);
+            backends += fmt::format("backend names_{}\noption tcp-check\ntcp-check send \"AUTH right\\r\\n{}\\r\\n\"\n",
+                                    name, command);
             for (const int host : {1, 2, 3})
                 backends += fmt::format("server s{0} 10.0.0.{0}:26379 check\n", host);
         }

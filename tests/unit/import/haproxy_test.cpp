@@ -51,6 +51,13 @@ TEST(Haproxy, RulesBecomePlainKeys) {
              {"tcp-request connection accept if { src 10.0.0.1 }\ntcp-request connection reject",
               "\nallow = \"10.0.0.1\"\n"},
              {"http-request set-header X-Real-IP \"%[src] 100%%\"", "set_headers = [\"X-Real-IP: ${client} 100%\"]"},
+             {"global\ntune.http.maxhdr 20", "max_headers = 20"},
+             {"rspidel ^Server:.*", "remove_response_headers = [\"Server\"]"},
+             {"http-request set-uri %[url,regsub(^/a/,/,)]", "rewrite = \"/${1}\""},
+             {"use_backend b if { path /b }\nbackend b\nserver s 10.0.0.3:80 send-proxy", "proxy_protocol = \"v1\""},
+             {"listen l\nbind :81\noption httpchk\nserver s 10.0.0.3:80 check proto h2", "http = \"2\""},
+             {"listen l\nbind :81\nserver s a.consul:80 resolvers r\nresolvers r\nnameserver n 127.0.0.1:8600",
+              "name_servers = [\"127.0.0.1:8600\"]"},
              {"http-request set-path /app%[path]", "rewrite = \"/app${path}\""},
              {"stick-table type string size 1k store http_req_rate(1m)\nhttp-request track-sc1 hdr(Host)\nhttp-request "
               "deny deny_status 429 if { sc1_http_req_rate ge 11 }",
@@ -63,9 +70,11 @@ TEST(Haproxy, RulesBecomePlainKeys) {
 
 TEST(Haproxy, EveryLossHasARemarkWithItsLine) {
     for (const auto* rule :
-         {"compression algo gzip", "bind /run/socket", "http-request auth unless { http_auth(users) }",
+         {"compression algo deflate", "option httpclose", "http-reuse never", "retry-on 503", "timeout client-fin 1s",
+          "log 10.0.0.9 local0", "bind /run/socket", "http-request auth unless { http_auth(users) }",
           "http-request tarpit", "bind :81 mss 1400", "http-request cache-use c",
-          "http-request deny unless { ssl_c_used }", "use_backend two if { urlp(v) 2 }", "log \"$TARGET\" local0"}) {
+          "http-request deny unless { ssl_c_s_dn(cn) a }", "use_backend two if { urlp(v) 2 }",
+          "log \"$TARGET\" local0"}) {
         const auto imported = from_haproxy(rule);
         EXPECT_THAT(warnings_of(imported), testing::StartsWith("/haproxy.cfg:6: ")) << rule;
         EXPECT_TRUE(imported.is_valid) << imported.toml;
@@ -76,6 +85,8 @@ TEST(Haproxy, EveryLossHasARemarkWithItsLine) {
     EXPECT_THAT(warnings_of(from_haproxy("http-request set-path /b\nuse_backend two if { path /b }")),
                 testing::HasSubstr("an earlier rule changes the request"));
     EXPECT_THAT(warnings_of(from_haproxy("http-request deny if { urlp(v) 2 }")), testing::HasSubstr("decodes a query"));
+    EXPECT_THAT(warnings_of(from_haproxy("mode tcp\nuse_backend two if { path /b }")),
+                testing::HasSubstr("lvsd tests every request"));
     const auto limited = [](const std::string& tracked) {
         return warnings_of(
             from_haproxy("stick-table type ip size 1k store http_req_rate(10s)\nhttp-request track-sc0 src" + tracked +
@@ -122,7 +133,7 @@ TEST(Haproxy, AnUnknownWordCountsAsAProtection) {
 }
 
 TEST(Haproxy, ALostProtectionMakesTheFileInvalid) {
-    for (const auto* rules : {"use_backend two if { nbsrv(one) lt 1 }",
+    for (const auto* rules : {"use_backend two if { nbsrv(none) lt 1 }",
                               "http-request set-header A %[date]",
                               "http-response set-header A b if { status 200 }",
                               "bind :81 ssl crt /a.pem strict-sni",
@@ -136,7 +147,9 @@ TEST(Haproxy, ALostProtectionMakesTheFileInvalid) {
                               "http-request del-header Upgrade",
                               "http-request set-path /a%[path]\nhttp-request set-path /b%[path]",
                               "use_backend %[hdr(x),map(/hosts.map)]",
-                              "global\ntune.http.maxhdr 20",
+                              "http-request del-header A\nhttp-request set-header B %[hdr(a)]",
+                              "http-response set-header Access-Control-Allow-Origin %[req.hdr(origin)]",
+                              "http-request replace-header A b c\nhttp-request deny if { hdr(a) c }",
                               "http-request deny if { src_get_gpc0 gt 0 }",
                               "use_backend b if { urlp(v) 2 }\nbackend b\nhttp-request deny",
                               "listen l\nbind :81\nserver a 10.0.0.1:80\nserver b 10.0.0.2:80 send-proxy",
@@ -186,14 +199,15 @@ TEST(Haproxy, WithKeepalivedTheTrackerOfItsProcessGoes) {
                 testing::HasSubstr("process = \"haproxy\""));
 }
 
-TEST(Haproxy, ASharedBackendHasOneLimit) {
+TEST(Haproxy, EachBackendKeepsItsLimit) {
     const auto imported = from_haproxy(
         "use_backend admin if { path /a }\nuse_backend app if { path /b }\n"
         "frontend g\n bind :81\n default_backend app\n"
         "backend app\n server s 10.0.0.3:80 maxconn 2\nbackend admin\n server s 10.0.0.3:80 maxconn 10");
     EXPECT_FALSE(imported.toml.contains("servers = []")) << imported.toml;
-    EXPECT_FALSE(imported.toml.contains("upper_threshold = 2")) << imported.toml;
-    EXPECT_THAT(warnings_of(imported), testing::HasSubstr("server s of backend app had `maxconn 2`"));
+    for (const auto* key : {"upper_threshold = 2", "upper_threshold = 10", "separate_limits = true"})
+        EXPECT_THAT(imported.toml, testing::HasSubstr(key));
+    EXPECT_EQ(warnings_of(imported), "");
 }
 
 TEST(Haproxy, ABackendKeepsItsQueueTimeout) {
