@@ -7,6 +7,7 @@ The seed chooses the events, but the traffic and the emulator's timing differ in
 import json
 import os
 
+from labkit import packages
 from labkit.paths import BUILD, TESTS
 
 HELP = "an hour of changes and faults under traffic, with systemd and our module (LVSD_SOAK_SECONDS, LVSD_SEED)"
@@ -14,6 +15,7 @@ HELP = "an hour of changes and faults under traffic, with systemd and our module
 
 def run(ctx) -> list[dict]:
     seconds, logs = int(os.environ.get("LVSD_SOAK_SECONDS", "3600")), BUILD / "test-logs"
+    packages.ensure("test", "demo")
     logs.mkdir(exist_ok=True)
     text = ctx.vm(["env", f"PYTHONPATH={TESTS}", "/usr/bin/python3", "-m", "labkit.soak", seconds, os.environ.get("LVSD_SEED", "1"), logs],
                   "--ipvs", "bundled", "--systemd", "--memory", "3072", "--timeout", str(seconds + 1200), "--rw", str(logs))

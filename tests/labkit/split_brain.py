@@ -30,9 +30,9 @@ class AddressTrace:
     to be seen. The times are those of the reader. Start it before the directors."""
 
     def __init__(self, cluster):
-        self._directors = cluster.with_role(topology.DIRECTOR)
-        for number, node in enumerate(self._directors):
-            cluster["c1"].run(["ip", "netns", "set", node.namespace, 100 + number])
+        self._observer, self._directors = cluster["c1"], []
+        for node in cluster.with_role(topology.DIRECTOR):
+            self.add(node)
         self._socket = cluster["c1"].in_namespace(lambda: socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE))
         self._socket.setsockopt(SOL_NETLINK, NETLINK_LISTEN_ALL_NSID, 1)
         self._socket.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 22)
@@ -43,6 +43,11 @@ class AddressTrace:
         self._is_open = True
         self._reader = threading.Thread(target=self._follow, daemon=True)
         self._reader.start()
+
+    def add(self, node) -> None:
+        """Call it again for a director that has a new namespace."""
+        self._directors.append(node)
+        self._observer.run(["ip", "netns", "set", node.namespace, 100 + len(self._directors) - 1])
 
     def close(self) -> None:
         self._is_open = False
@@ -83,11 +88,11 @@ class AddressTrace:
         return set(periods[-1].holders) if periods else set()
 
 
-def cut(cluster, *ways: tuple[str, str]) -> None:
-    """The bridge drops all frames from the first node of each pair to the second. It replaces the former cuts."""
-    rules = "".join(f'iifname "{source}.0" oifname "{target}.0" drop\n' for source, target in ways)
+def cut(cluster, *ways: tuple[str, str], link: int = 0) -> None:
+    """The bridge of that link drops all frames from the first node of each pair to the second. It replaces the former cuts."""
+    rules = "".join(f'iifname "{source}.{link}" oifname "{target}.{link}" drop\n' for source, target in ways)
     text = f"flush ruleset\ntable bridge cuts {{\nchain forward {{\ntype filter hook forward priority 0\n{rules}}}\n}}\n"
-    subprocess.run(["ip", "netns", "exec", cluster.namespaces[0], "nft", "-f", "-"], input=text, text=True, check=True)
+    subprocess.run(["ip", "netns", "exec", cluster.namespaces[link], "nft", "-f", "-"], input=text, text=True, check=True)
 
 
 def both_ways(node: str, *others: str) -> list[tuple[str, str]]:

@@ -17,7 +17,7 @@ from ..waiting import NotInTime, wait_for
 from .events import Events
 from .site import PATIENCE_S, Site, network
 from .traffic import Traffic
-from .verdict import REFUSED_BY_DR, UNEXCUSED, excuse
+from .verdict import REFUSED_BY_DR, UNEXCUSED, excuse, lost_and_doubled
 
 GENTLE_SHARE = 0.25  # In this last part no process is replaced, because a new one would hide the leaks of the old one.
 GROWTH = 1.2  # memory may grow so much: lvsd fills its ring of events, and allocators keep what they once needed
@@ -62,6 +62,9 @@ def is_as_before(name: str, before: int, after: int) -> bool | str:
 
 
 def soak(site: Site, traffic: Traffic, events: Events, seconds: float) -> list[dict]:
+    for director in site.directors:
+        director.take_snapshot()
+    site.wait_until_well()
     traffic.start()
     for event in (events.apply, events.apply, events.rollback, events.renewed_certificate):  # a rollback needs a history
         events.happen(event)
@@ -70,8 +73,9 @@ def soak(site: Site, traffic: Traffic, events: Events, seconds: float) -> list[d
     before = resources_at_rest(site)
     traffic.start()
     begun, reported = time.monotonic(), 0
+    any_event, gentle_event = events.shuffled(events.all), events.shuffled(events.gentle)
     while (share := (time.monotonic() - begun) / seconds) < 1:
-        events.happen(events.random.choice(events.all if share < 1 - GENTLE_SHARE else events.gentle))
+        events.happen(next(any_event if share < 1 - GENTLE_SHARE else gentle_event))
         for failure in traffic.failures[reported:]:
             say(f"{failure.failed:7.1f}   {excuse(failure, events.losses)}: {failure}")
             reported += 1
@@ -94,6 +98,17 @@ def traffic_rows(traffic: Traffic, events: Events) -> list[dict]:
         rows += [row(f"{title} {why}", count, count <= ALLOWED[why] if why in ALLOWED else "-")
                  for why, count in sorted(excuses.items())]
     return rows
+
+
+def promise_rows(site: Site, traffic: Traffic) -> list[dict]:
+    rows = []
+    for kind, stored in site.stored_writes().items():
+        lost, doubled = lost_and_doubled(traffic.acknowledged[kind], stored)
+        rows += [row(f"writes lost: {kind}", lost, not lost), row(f"writes doubled: {kind}", doubled, not doubled)]
+    periods = [period for address in (site.vip, site.cluster.topology.gateway) for period in site.trace.periods(address)]
+    overlaps = sum(len(period.holders) > 1 for period in periods)
+    saw_both = {name for period in periods for name in period.holders} == {"d1", "d2"}
+    return [*rows, row("times with two masters", overlaps, saw_both and not overlaps)]
 
 
 def complaints() -> list[dict]:
@@ -126,6 +141,8 @@ def main(seconds: float, seed: int, folder: Path) -> None:
         finally:
             traffic.stop()
             shell(f"systemctl stop 'lvsd-d*'; journalctl --no-pager -o short-monotonic > {folder}/soak-journal.log")
+        rows = promise_rows(site, traffic) + rows
+        site.trace.close()
     rows = [row("seconds", round(seconds)), row("seed", seed), *(row(f"events: {name}", count) for name, count in sorted(events.counts.items())),
             row("failovers", events.failovers), *traffic_rows(traffic, events), *rows, *complaints()]
     print(json.dumps(rows))

@@ -10,12 +10,14 @@ import time
 from ..machine.units import shell
 from ..say import say
 from ..waiting import wait_for
-from .site import PATIENCE_S, Director, Site
+from ..split_brain import both_ways, cut
+from .site import PATIENCE_S, TTL_S, Director, Site
 from .traffic import Traffic
-from .verdict import Loss
+from .verdict import DATABASE, Loss
 
 PAUSE_S = 2  # after each event, so that clients meet its result
-OUTAGE_S = (1, 6)  # a cable or the power is away for so long
+OUTAGE_S = (1, 1.5 * TTL_S)  # a cable or the power is away for so long
+BURST = 40  # clients; the slow server takes a quarter of them before their time in the queue is over
 
 
 class Events:
@@ -24,8 +26,10 @@ class Events:
     def __init__(self, site: Site, traffic: Traffic, seed: int):
         self.site, self.cluster, self.traffic, self.random = site, site.cluster, traffic, random.Random(seed)
         self.counts, self.losses, self.is_lossy = collections.Counter(), [], False
-        self.gentle = [self.apply, self.rollback, self.drain, self.dead_server, self.renewed_certificate, self.packet_loss, self.pulled_cable]
-        self.all = [*self.gentle, self.restart, self.upgrade, self.kill, self.power_cut]  # the last four replace processes
+        self.gentle = [self.apply, self.rollback, self.drain, self.dead_server, self.renewed_certificate, self.packet_loss, self.pulled_cable,
+                       self.cut_between_directors, self.cut_from_etcd, self.cut_from_everybody, self.overload, self.new_primary, self.two_primaries]
+        self.all = [*self.gentle, self.restart, self.upgrade, self.kill, self.power_cut, self.restored_snapshot]  # these replace processes
+        self.may_move = (self.pulled_cable, self.cut_from_everybody, self.power_cut, self.restored_snapshot, self.kill)
         self.failovers = 0
 
     def happen(self, event, director: Director | None = None) -> None:
@@ -39,7 +43,12 @@ class Events:
         if self.site.master() is not master:
             self.failovers += 1
             self._say(f"  {self.site.master().node.name} is master now")
-            assert event in (self.pulled_cable, self.power_cut, self.kill), "the address has moved without a reason"
+            assert event in self.may_move, "the address has moved without a reason"
+
+    def shuffled(self, events: list):
+        """Yields them without end. Each comes once before any comes again, so a short run has them all."""
+        while True:
+            yield from self.random.sample(events, len(events))
 
     def end_faults(self) -> None:
         for event, lasts in ((self.dead_server, self.site.dead), (self.drain, self.site.drained), (self.packet_loss, self.is_lossy)):
@@ -94,6 +103,10 @@ class Events:
             self.restart(director)
             self.site.wait_until_well()
 
+    def new_primary(self, _director: Director) -> None:
+        self._say("Redis swaps its roles")
+        self._destroy(DATABASE, self.site.database.swap_roles)
+
     # ---- faults ----
 
     def kill(self, director: Director) -> None:
@@ -109,14 +122,60 @@ class Events:
         wait_for(lambda: any(name == processes[pid] and other not in processes for other, name in director.processes().items()),
                  PATIENCE_S, "the process is replaced", 0.5)
 
-    def power_cut(self, director: Director) -> None:
+    def power_cut(self, director: Director, meanwhile=lambda: None) -> None:
         self._say(f"{director.node.name} loses power")
         self._hit(director, lambda: self.cluster.isolate(director.node.name))
         director.lose_power()
+        meanwhile()
         time.sleep(self.random.uniform(*OUTAGE_S))
         self.cluster.rebuild(director.node.name)
+        self.site.trace.add(director.node)
         self._set_loss()
         director.systemctl("start")
+
+    def restored_snapshot(self, director: Director) -> None:
+        self._say(f"{director.node.name} returns to its snapshot")
+        newest = director.file.read_text()
+        self.power_cut(director, director.restore_snapshot)
+        wait_for(lambda: all(each.file.read_text() == newest for each in self.site.directors), PATIENCE_S, "both have the newest file", 1)
+        self.site.wait_until_well()
+        assert self.traffic.served_certificate() == self.site.serial, "clients get an old certificate"
+
+    def cut_between_directors(self, _director: Director) -> None:
+        """On both networks, in one direction or in both."""
+        ways = self.random.sample(both_ways("d1", "d2"), self.random.randint(1, 2))
+        self._say("cut: " + ", ".join(f"{source} to {target}" for source, target in ways))
+        for link in (0, 1):
+            cut(self.cluster, *ways, link=link)
+        time.sleep(self.random.uniform(*OUTAGE_S))
+        for link in (0, 1):
+            cut(self.cluster, link=link)
+
+    def cut_from_etcd(self, director: Director) -> None:
+        self._say(f"{director.node.name} is cut from etcd")
+        rule = f"ip saddr {director.node.address()} tcp dport 2379 drop"
+        self.site.third.run(["nft", f"table ip cut {{ chain in {{ type filter hook input priority 0; {rule}; }}; }}"])
+        time.sleep(self.random.uniform(*OUTAGE_S))
+        self.site.third.run(["nft", "delete table ip cut"])
+
+    def cut_from_everybody(self, director: Director) -> None:
+        """For longer than the lease, so the cut director must give its addresses up by itself."""
+        self._say(f"{director.node.name} is cut from everybody")
+        self._hit(director, lambda: self.cluster.isolate(director.node.name))
+        time.sleep(max(OUTAGE_S))
+        self.cluster.plug(director.node.name)
+
+    def two_primaries(self, _director: Director) -> None:
+        self._say("the replica of Redis takes writes, too")
+        self.site.database.promote_replica()
+        time.sleep(self.random.uniform(*OUTAGE_S))
+        self.site.database.replicate()
+
+    def overload(self, _director: Director) -> None:
+        statuses = self.traffic.burst(BURST)
+        self._say(f"overload: {dict(statuses)}")
+        assert set(statuses) == {"200", "503"}, "in an overload some are served, and all others are told"
+        assert self.traffic.burst(1) == {"200": 1}, "the overload outlasts its cause"
 
     def pulled_cable(self, director: Director) -> None:
         link = self.random.randrange(2)

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Two directors, three servers with nginx, and a client. Directors and servers are on two networks: direct routing uses the outer one."""
+"""Two directors, three servers with nginx, a client, and a node with etcd, Redis and a slow server.
+
+Directors and servers are on two networks: direct routing uses the outer one.
+"""
 
 import contextlib
 import dataclasses
@@ -12,18 +15,25 @@ from pathlib import Path
 
 from .. import topology
 from ..dbus_peer import DESCRIBE, Peer
+from ..etcd import Etcd
 from ..machine.units import Unit, shell
 from ..waiting import wait_for
+from ..split_brain import AddressTrace
+from .database import Database
 
 HOST = "www.example.org"
-PORTS = {"NAT": 81, "full NAT": 82, "DR": 80, "UDP": 53, "HTTPS": 443, "HTTP/2": 443}
+PORTS = {"NAT": 81, "full NAT": 82, "DR": 80, "UDP": 53, "HTTPS": 443, "HTTP/2": 443, "POST": 443, "Redis": 6379, "slow": 83}
+TTL_S = 12  # of the witness; a restart must fit into it, and the emulated machine starts lvsd slowly
 PATIENCE_S = 120  # the operator waits so long
 NGINX = """daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
-http { access_log off; keepalive_timeout 1d; keepalive_requests 1000000; server { listen 80; return 200 "NAME\\n"; } }"""
+http { log_format write $arg_write; access_log writes.log write if=$arg_write;
+       keepalive_timeout 1d; keepalive_requests 1000000; server { listen 80; return 200 "NAME\\n"; } }"""
+SLOW_NGINX = """daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
+http { access_log off; limit_req_zone all zone=all:32k rate=4r/s; server { listen 80; root .; limit_req zone=all burst=100; } }"""
 
 
 def network() -> topology.Topology:
-    nat, dr = topology.nat(), topology.dr()
+    nat, dr = topology.nat(clients=2), topology.dr()
     inside = (f"default via {nat.gateway} table 78", "10.78.0.0/24 dev eth1 table 78")
     return dataclasses.replace(nat, nodes=tuple(
         dataclasses.replace(dr.named(node.name), routes=inside, links=(topology.Link("outside", dr.named(node.name).links[0].addresses), *node.links))
@@ -57,6 +67,14 @@ class Director(Unit):
         children = "".join(file.read_text() for file in Path(f"/proc/{main}/task").glob("*/children"))
         return {pid: Path(f"/proc/{pid}/comm").read_text().strip() for pid in (main, *map(int, children.split()))}
 
+    def take_snapshot(self) -> None:
+        """The disk, while lvsd runs."""
+        self.systemctl("kill --signal STOP")
+        shell(f"tar -C / -cf {self.node.directory}/snapshot.tar etc/{self.name} var/lib/{self.name}; systemctl kill --signal CONT {self.name}")
+
+    def restore_snapshot(self) -> None:
+        shell(f"rm -r /etc/{self.name} /var/lib/{self.name} && tar -C / -xf {self.node.directory}/snapshot.tar")
+
     def lose_power(self) -> None:
         """The disk stays as it is now, although systemd runs `lvsd --clean-up`."""
         state = f"/var/lib/{self.name}"
@@ -76,12 +94,18 @@ class Site:
         self.servers = cluster.with_role(topology.SERVER)
         self.authority, self.serial = cluster.directory / "ca.pem", 0
         self.dead, self.drained = "", ""  # names of servers
+        self.third = cluster["c2"]
+        self.etcd, self.database, self.trace = Etcd(self.third), Database(self.third), AddressTrace(cluster)
 
     def start(self) -> None:
         self._openssl(f"-subj /CN=authority -keyout ca.key -out {self.authority}")
         for server in self.servers:
             server.run(["ip", "rule", "add", "from", "10.78.0.0/24", "table", "78"])
             self.start_server(server)
+        self.etcd.start().wait()
+        self.database.start()
+        (self.third.directory / "index.html").write_text("s0\n")
+        self.start_nginx(self.third, SLOW_NGINX)
         shell("systemctl daemon-reload")
         self.renew_certificate(*self.directors)
         for director in self.directors:
@@ -90,9 +114,13 @@ class Site:
             director.systemctl("start")
         self.wait_until_well()
 
+    @staticmethod
+    def start_nginx(node, text: str) -> None:
+        (node.directory / "nginx.conf").write_text(text)
+        node.start("nginx", ["nginx", "-p", node.directory, "-c", "nginx.conf"])
+
     def start_server(self, server) -> None:
-        (server.directory / "nginx.conf").write_text(NGINX.replace("NAME", server.name))
-        server.start("nginx", ["nginx", "-p", server.directory, "-c", "nginx.conf"])
+        self.start_nginx(server, NGINX.replace("NAME", server.name))
         server.serve("udp", f"{server.address(link=1)}:53")
 
     def _openssl(self, options: str) -> None:
@@ -112,9 +140,11 @@ class Site:
         def service(kind: str) -> str:
             return f'virtual_service.{re.sub(" ", "", kind.lower())} = {{ address = "{self.vip}:{PORTS[kind]}"'
 
+        third = self.third.address()
         return f"""\
 global = {{ restart_lease = "30s", proxy_restart_lease = "25s" }}  # the emulated machine starts lvsd slowly
 cluster.key_file = "/etc/lvsd/key"
+cluster.witness = {{ etcd = ["{self.etcd.url}"], ttl = "{TTL_S}s" }}
 virtual_router.web = {{ interface = "eth0", vrid = 51, preempt = false, addresses = ["{self.vip}/24", "{self.cluster.topology.gateway}/24 dev eth1"] }}
 service_defaults = {{ scheduler = "{scheduler}", check = {{ kind = "http", port = 80, interval = "2s", timeout = "2s" }} }}
 {service("NAT")}, forward = "nat", {servers(1, 80)} }}
@@ -122,7 +152,19 @@ service_defaults = {{ scheduler = "{scheduler}", check = {{ kind = "http", port 
 {service("DR")}, forward = "dr", check = {{ kind = "http", interval = "2s", timeout = "2s", watch = true }}, {servers(0, 80)} }}
 {service("UDP")}, protocol = "udp", forward = "fullnat", {servers(1, 53)} }}
 {service("HTTPS")}, certificates = ["/etc/lvsd/site.pem"], routes = [{{ {servers(1, 80)} }}] }}
+{service("slow")}, queue_timeout = "2s", check = {{ kind = "tcp" }}, routes = [{{ servers = [{{ address = "{third}:80", upper_threshold = 2 }}] }}] }}
+[virtual_service.redis]
+address = "{self.vip}:{PORTS["Redis"]}"
+forward = "fullnat"
+select = "one"
+servers = ["{third}:6379", "{third}:6380"]
+check = {{ kind = "redis", role = "primary", interval = "2s", timeout = "2s" }}
 """
+
+    def stored_writes(self) -> dict[str, list[str]]:
+        """By kind of traffic."""
+        posts = [write for server in self.servers for write in (server.directory / "writes.log").read_text().split()]
+        return {"POST": posts, "Redis": self.database.stored()}
 
     def log_connections(self) -> None:
         """Writes the open IPVS connections of each director to the journal."""
@@ -146,8 +188,13 @@ service_defaults = {{ scheduler = "{scheduler}", check = {{ kind = "http", port 
             cluster, alerts = status["cluster"], status["daemon"]["alerts"]
             assert [(peer["ready"], peer["same_config"]) for peer in cluster["directors"]] == [(True, True)], cluster["directors"]
             assert [each["member"] and each["member"]["connected"] for each in cluster["directors"]] == [True], cluster["directors"]
+            alerts = [alert for alert in alerts if not re.search(r"(of|service) slow\b", alert["summary"])]  # they outlast an overload
             assert all(self.dead and alert["kind"] == "server-down" for alert in alerts), alerts
-            for server in (server for service in status["services"] for server in service["servers"]):
+            assert cluster["witness"]["reachable"], cluster["witness"]
+            services = {service["name"]: service for service in status["services"] if service["name"] != "slow"}
+            chosen = [server["address"] for server in services.pop("redis")["servers"] if server["state"] == "up"]
+            assert chosen == [f"{self.third.address()}:{self.database.primary}"], chosen
+            for server in (server for service in services.values() for server in service["servers"]):
                 name = name_of[server["address"].partition(":")[0]]
                 assert (server["state"] == "up") == (name not in (self.dead, self.drained)), server
                 assert bool(server["overrides"]) == (name == self.drained), server

@@ -2,6 +2,7 @@
 """The clients. Each is a thread that sends a request, waits for the response, and pauses. Only UDP asks again."""
 
 import collections
+import concurrent.futures
 import contextlib
 import random
 import re
@@ -9,17 +10,20 @@ import socket
 import ssl
 import threading
 import time
+import uuid
 
 import h2.connection
 import h2.events
 
 from ..cluster import enter_namespace
+from .database import LIST
 from .site import HOST, PORTS
-from .verdict import Failure
+from .verdict import DATABASE, Failure
 
-PATIENCE_S = 30  # for one response
-UDP_TRIES, UDP_WAIT_S = 5, 2  # as a resolver, from a new port each time
+PATIENCE_S = 60  # for one response; a failover takes site.TTL_S, and TCP doubles its pauses
+UDP_TRIES, UDP_WAIT_S = 15, 2  # as a resolver, from a new port each time
 REQUEST = f"GET / HTTP/1.1\r\nHost: {HOST}\r\n\r\n".encode()
+ORIGIN = (":scheme", "https"), (":authority", HOST)
 
 
 class BadResponse(Exception):
@@ -39,9 +43,9 @@ def server_in(status: bytes, body: bytes) -> str:
 
 
 class Http1:
-    """A connection, like the two classes below. ask() returns the name of the server, or raises an error."""
+    """A connection, like the classes below. ask() returns the name of the server, or raises an error. `write` names its last write."""
 
-    is_open = True
+    is_open, write = True, ""
 
     def __init__(self, address, tls: ssl.SSLContext | None):
         self.socket = socket.socket()
@@ -73,7 +77,7 @@ class Http2(Http1):
     def ask(self) -> str:
         """Returns nothing if a GOAWAY says that the proxy has not taken the request (RFC 9113, 8.7)."""
         stream, status, body = self.codec.get_next_available_stream_id(), b"", b""
-        self.codec.send_headers(stream, [(":method", "GET"), (":scheme", "https"), (":authority", HOST), (":path", "/")], end_stream=True)
+        self._send(stream)
         while True:
             self.socket.sendall(self.codec.data_to_send())
             frame = self._next_frame()
@@ -91,6 +95,9 @@ class Http2(Http1):
                 elif isinstance(event, (h2.events.StreamEnded, h2.events.StreamReset)):
                     return server_in(status, body)
 
+    def _send(self, stream: int) -> None:
+        self.codec.send_headers(stream, [(":method", "GET"), *ORIGIN, (":path", "/")], end_stream=True)
+
     def _next_frame(self) -> bytes:
         while len(self.received) < (size := 9 + int.from_bytes(self.received[:3], "big")):
             self.received += receive(self.socket)
@@ -98,8 +105,24 @@ class Http2(Http1):
         return frame
 
 
+class Post(Http2):
+    def _send(self, stream: int) -> None:
+        self.write = uuid.uuid4().hex
+        self.codec.send_headers(stream, [(":method", "POST"), *ORIGIN, (":path", f"/?write={self.write}"), ("content-length", "32")])
+        self.codec.send_data(stream, self.write.encode(), end_stream=True)
+
+
+class Redis(Http1):
+    def ask(self) -> str:
+        self.write = uuid.uuid4().hex
+        self.socket.sendall(f"RPUSH {LIST} {self.write}\r\n".encode())
+        if not (reply := receive(self.socket)).startswith(b":"):
+            raise BadResponse(reply[:40].decode())
+        return DATABASE
+
+
 class Udp:
-    is_open = True
+    is_open, write = True, ""
 
     def __init__(self, address, _tls):
         self.address, self.socket = address, socket.socket(type=socket.SOCK_DGRAM)
@@ -124,13 +147,16 @@ class Traffic:
         self.node, self.vip = node, vip
         self.tls = {kind: ssl.create_default_context(cafile=authority) for kind in ("HTTPS", "HTTP/2")}
         self.tls["HTTP/2"].set_alpn_protocols(["h2"])
+        self.tls["POST"] = self.tls["HTTP/2"]
+        self.acknowledged = {"POST": [], "Redis": []}  # the writes
         self.answered, self.failures = collections.Counter(), []
         self.sessions, self.oldest_session_s, self.slowest_s = 0, 0.0, 0.0
         self._stopped, self._threads, self._lock = threading.Event(), [], threading.Lock()
 
     def start(self) -> None:
         """A client has a kind, a connection, the seconds for which it uses one, and a pause between requests."""
-        clients = [("UDP", Udp, 0, 0.5), ("HTTPS", Http1, 0, 1), ("HTTP/2", Http2, 60, 0.5)] * 2
+        clients = [("UDP", Udp, 0, 0.5), ("HTTPS", Http1, 0, 1), ("HTTP/2", Http2, 60, 0.5), ("POST", Post, 60, 1)] * 2
+        clients += [("Redis", Redis, 0, 0.5), ("Redis", Redis, float("inf"), 0.5)]
         for kind in ("NAT", "full NAT", "DR"):
             clients += [(kind, Http1, 0, 0.5)] * 2 + [(kind, Http1, 60, 2)] * 3 + [(kind, Http1, float("inf"), 2)] * 3
         self._stopped.clear()
@@ -148,6 +174,19 @@ class Traffic:
         with self.node.in_namespace(lambda: Http1((self.vip, PORTS["HTTPS"]), self.tls["HTTPS"])).socket as connection:
             return int(connection.getpeercert()["serialNumber"], 16)
 
+    def burst(self, clients: int) -> collections.Counter:
+        """So many ask the slow service at once. Counts their statuses, or the names of their errors."""
+        def status(_) -> str:
+            try:
+                with Http1((self.vip, PORTS["slow"]), None).socket as connection:
+                    connection.sendall(REQUEST)
+                    return receive(connection)[9:12].decode()
+            except (OSError, BadResponse) as error:
+                return type(error).__name__
+
+        with concurrent.futures.ThreadPoolExecutor(clients, initializer=enter_namespace, initargs=(self.node.namespace,)) as pool:
+            return collections.Counter(pool.map(status, range(clients)))
+
     def _client(self, kind: str, connection_type, life_s: float, pause_s: float) -> None:
         enter_namespace(self.node.namespace)
         while not self._stopped.wait(pause_s * random.uniform(0.5, 1.5)):
@@ -161,6 +200,8 @@ class Traffic:
             try:
                 while answerer := connection.ask():
                     self._count(kind, is_session and not server, time.monotonic() - sent, sent - connected if is_session else 0)
+                    if connection.write:
+                        self.acknowledged[kind].append(connection.write)
                     server = answerer if is_session else ""
                     if not connection.is_open or time.monotonic() > connected + life_s or self._stopped.wait(pause_s):
                         break

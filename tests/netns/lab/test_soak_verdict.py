@@ -3,9 +3,9 @@
 
 import pytest
 
-from labkit.soak.verdict import ON_DEAD_PROXY, ON_DEAD_SERVER, REFUSED_BY_DR, UNEXCUSED, Failure, Loss, excuse
+from labkit.soak.verdict import ON_DEAD_PROXY, ON_DEAD_SERVER, ON_FORMER_PRIMARY, REFUSED_BY_DR, UNEXCUSED, Failure, Loss, excuse, lost_and_doubled
 
-LOSSES = [Loss("s2", 100, 101, 105), Loss("", 200, 201, 205)]
+LOSSES = [Loss("s2", 100, 101, 105), Loss("", 200, 201, 205), Loss("Redis", 300, 301, 305)]
 REFUSED = "ConnectionRefusedError"
 
 
@@ -23,6 +23,17 @@ REFUSED = "ConnectionRefusedError"
     (Failure("HTTPS", 202, 202, 203, ""), UNEXCUSED),
     (Failure("full NAT", 200, 200, 202, ""), UNEXCUSED),
     (Failure("DR", 150, 200, 202, "", "s1"), UNEXCUSED),
+    (Failure("POST", 90, 101.5, 130, ""), ON_DEAD_SERVER),
+    (Failure("POST", 90, 103, 130, ""), UNEXCUSED),
+    (Failure("Redis", 100, 100, 102, ""), UNEXCUSED),
+    (Failure("Redis", 1, 302, 302, "", "Redis"), ON_FORMER_PRIMARY),
+    (Failure("Redis", 306, 306, 306, ""), UNEXCUSED),
+    (Failure("NAT", 300, 300, 302, ""), UNEXCUSED),
 ])
 def test_excuse(failure, expected):
     assert excuse(failure, LOSSES) == expected
+
+
+def test_lost_and_doubled_writes():
+    assert lost_and_doubled(["a"], ["a", "unanswered"]) == (0, 0)
+    assert lost_and_doubled(["a", "b"], ["a", "c", "c"]) == (1, 1)
