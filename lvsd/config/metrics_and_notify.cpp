@@ -19,6 +19,8 @@ void check_command(const Fields& fields, std::string_view key, const std::vector
 
 void settle_section(Metrics& out, const Fields& fields, Report& report) {
     const auto* listen = fields.get<std::string>("listen");
+    if (listen == nullptr && out.has_page)
+        report.add(fields.place_of("page"), R"(`page` needs `listen`; add one, such as listen = "127.0.0.1:9107")");
     if (listen == nullptr) return;
     if (const auto endpoint = parse_endpoint(*listen); endpoint && endpoint->port != 0)
         out.listen = *endpoint;

@@ -207,6 +207,11 @@ constexpr std::array kMetrics{
                 "director. Everybody who can connect can read the metrics.",
          .example = R"("127.0.0.1:9107")",
          .otherwise = "off"})),
+    member<&Metrics::has_page>(
+        {.key = "page",
+         .doc = "Whether `listen` also serves a status page at /: that of Cockpit, without buttons and without the "
+                "timeline. It has no login. Everybody who can connect sees what `lvsctl status` shows to any user.",
+         .example = "true"}),
     at_restart(member<&Metrics::server_traffic>(
         {.key = "server_traffic",
          .doc = "Whether the metrics and the D-Bus objects have the packets, bytes and connections of each real "

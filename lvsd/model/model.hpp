@@ -236,6 +236,7 @@ struct Metrics {
     // Where OpenMetrics are served: an address with a port or the absolute path of a unix socket; absent: nowhere.
     std::variant<std::monostate, Endpoint, std::string> listen;
     bool server_traffic = true;  // metrics and D-Bus objects have the traffic of each server
+    bool has_page = false;       // `listen` also serves the status page
     friend bool operator==(const Metrics&, const Metrics&) = default;
 };
 

@@ -6,6 +6,7 @@
 #include <iterator>
 
 #include "lvsd/state/fields.hpp"
+#include "lvsd/state/trends.hpp"
 
 namespace lvs::state {
 namespace {
@@ -121,6 +122,9 @@ std::string to_json(const Snapshot& snapshot) {
 }
 std::string to_json(const Overview& overview) {
     return written(overview);
+}
+std::string to_json(const Trend& trend) {
+    return written(trend);
 }
 std::string to_json(const Service& service) {
     return written(service);

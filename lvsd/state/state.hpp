@@ -624,7 +624,8 @@ struct Service {
     std::uint64_t active_connections = 0;
     std::uint64_t inactive_connections = 0;
     Traffic traffic;
-    std::vector<std::uint64_t> recent_rates;        // new connections per second, the oldest first; empty: all are 0
+    std::vector<std::uint64_t>
+        recent_rates;  // new connections, in the mode http requests, per second; the oldest first; empty: all are 0
     std::optional<FastPath> fast_path;              // absent: not served by our kernel module
     std::optional<IpAddress> unassigned_address;    // an address of it that no virtual router and no interface has
     std::string announced;                          // "announced", "withdrawn", ...; empty without `announce`

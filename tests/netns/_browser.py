@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The page of etc/cockpit in Chromium, served by Cockpit. Both run in the namespace of a node, on its loopback."""
 
+import base64
 import itertools
 import json
 import os
@@ -11,6 +12,20 @@ from labkit.waiting import wait_for
 
 URL = "http://127.0.0.1:9090/cockpit/@localhost/lvsd/index.html"
 PATIENCE = 60  # seconds
+USER, PASSWORD = "oncall", "only in this test"
+SHELL, FRAME = "document", """document.querySelector('iframe[name$="/lvsd"]').contentDocument"""
+# Cockpit with PAM and sudo, in a mount namespace that has an account of its own. $1: the socket of the bus, $2: the page.
+WITH_LOGIN = f"""set -e
+mkdir private && mount -t tmpfs -o mode=755 tmpfs private && cd private
+mkdir -p run/dbus run/home/.local/share/cockpit log && cp -a /etc etc && cp -r "$2" run/home/.local/share/cockpit/lvsd
+touch run/dbus/system_bus_socket && mount --bind "$1" run/dbus/system_bus_socket
+mount --rbind run /run && mount --bind etc /etc && mount --bind log /var/log
+# The bus admits only a user id that the host knows, so an account of every Debian gets another name.
+usermod --login {USER} --home /run/home --groups sudo --shell /bin/sh games && chown -R {USER} /run/home
+echo '{USER}:{PASSWORD}' | chpasswd
+echo "127.0.0.1 $(hostname)" >> /etc/hosts
+exec /usr/lib/cockpit/cockpit-ws --no-tls --address=127.0.0.1
+"""
 
 
 class Browser:
@@ -20,6 +35,7 @@ class Browser:
         self.node = node
         self.numbers = itertools.count(1)
         self.server = None
+        self.document = SHELL  # selectors apply to it
         node.start("chromium", ["chromium", "--headless", "--disable-gpu", "--no-first-run", "--disable-background-networking",
                                 "--disable-component-update", "--no-proxy-server", "--remote-debugging-port=9222", "--window-size=1280,1000",
                                 f"--user-data-dir={node.directory}/chromium", *(["--no-sandbox"] if os.geteuid() == 0 else []), "about:blank"])
@@ -45,6 +61,32 @@ class Browser:
         self.call("Page.navigate", url=URL)
         self.shows("#directors", "this director")
 
+    def log_in(self, bus_socket) -> None:
+        """Shows the page inside Cockpit's shell, with limited access."""
+        self.server = self.node.start("cockpit", ["unshare", "--mount", "sh", "-c", WITH_LOGIN, "sh", bus_socket, ROOT / "etc/cockpit"],
+                                      env={"PATH": "/usr/sbin:/usr/bin"})
+        wait_for(lambda: self.get("http://127.0.0.1:9090/ping"), PATIENCE, "Cockpit listens", 0.1)
+        self.call("Page.navigate", url="http://127.0.0.1:9090/lvsd")
+        self.type("#login-user-input", USER)
+        self.type("#login-password-input", PASSWORD)
+        self.click("#login-button")
+        self.document = FRAME
+        self.shows("#directors", "this director")
+
+    def become_administrator(self) -> None:
+        self.document = SHELL
+        self.click("#super-user-indicator button")
+        self.type('[role="dialog"] input[type="password"]', PASSWORD)
+        self.click('[role="dialog"] button.pf-m-primary')
+        self.shows("#super-user-indicator", "Administrative access")
+        self.document = FRAME
+
+    def resize(self, width: int, height: int) -> None:
+        self.call("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=False)
+
+    def picture(self) -> bytes:
+        return base64.b64decode(self.call("Page.captureScreenshot")["data"])
+
     def call(self, method: str, **parameters) -> dict:
         number = next(self.numbers)
         self.link.send(json.dumps({"id": number, "method": method, "params": parameters}))
@@ -58,7 +100,7 @@ class Browser:
         return answer["result"].get("value")
 
     def of(self, selector: str, script: str):
-        return self.run(f"document.querySelector({json.dumps(selector)}).{script}")
+        return self.run(f"{self.document}.querySelector({json.dumps(selector)}).{script}")
 
     def shows(self, selector: str, *expected: str, timeout: float = PATIENCE) -> None:
         def has_all():
@@ -68,10 +110,18 @@ class Browser:
 
         wait_for(has_all, timeout, f"{selector} shows {expected}")
 
+    def wait_usable(self, selector: str) -> None:
+        wait_for(lambda: self.of(selector, "checkVisibility()") and not self.of(selector, "disabled"), PATIENCE, f"{selector} can be used")
+
     def click(self, selector: str) -> None:
-        wait_for(lambda: self.of(selector, "checkVisibility()"), PATIENCE, f"{selector} is there")
+        self.wait_usable(selector)
         self.of(selector, "click()")
 
     def type(self, selector: str, text: str) -> None:
+        self.wait_usable(selector)
         self.of(selector, "focus()")
         self.call("Input.insertText", text=text)
+
+    def choose(self, selector: str, value: str) -> None:
+        self.of(selector, f"value = {json.dumps(value)}")
+        self.of(selector, 'dispatchEvent(new Event("input", {bubbles: true}))')

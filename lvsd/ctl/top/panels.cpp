@@ -25,7 +25,8 @@ Lines chart_panel(const state::Service& service, std::size_t width, bool is_utf8
     const auto& rates = service.recent_rates;
     const auto max = rates.empty() ? 0 : std::ranges::max(rates);
     if (max == 0 || width < rates.size()) return {};
-    const auto title = fmt::format("CONN/S OF {} IN THE LAST MINUTE, AT MOST {}", printable(service.name), max);
+    const auto title = fmt::format("{}/S OF {} IN THE LAST MINUTE, AT MOST {}",
+                                   reads_http(service) ? "REQUESTS" : "CONN", printable(service.name), max);
     Lines out{{{shorten(title, width), Style::dim}}};
     for (auto row = kHeight; row-- > 0;) {
         std::string bars;

@@ -40,6 +40,10 @@ bool BusServer::is_watched() const {
     return impl_->published.subscribers != 0 || impl_->published.is_watched_on_bus;
 }
 
+void BusServer::show_trends(const state::Trends& trends) {
+    impl_->published.trends = &trends;
+}
+
 void BusServer::show_events(const events::Stream& stream) {
     impl_->published.events = &stream;
 }

@@ -33,6 +33,7 @@
 #include "lvsd/runtime/asio.hpp"
 #include "lvsd/state/events.hpp"
 #include "lvsd/state/state.hpp"
+#include "lvsd/state/trends.hpp"
 
 namespace lvs::dbus {
 
@@ -63,6 +64,9 @@ public:
     // Whether a client has shown that it wants the signals of update(): it has subscribed, or has read properties on the bus.
     // The bus does not say when such a client leaves.
     [[nodiscard]] bool is_watched() const;
+
+    // Sets the source of Manager.Trend(). It must outlive this object.
+    void show_trends(const state::Trends& trends);
 
     // Sets the event stream for Manager.ReadEvents() and the signal Event. The stream must outlive this object.
     void show_events(const events::Stream& stream);

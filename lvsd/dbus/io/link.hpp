@@ -23,6 +23,7 @@
 #include "lvsd/runtime/asio.hpp"
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/state/events.hpp"
+#include "lvsd/state/trends.hpp"
 
 namespace lvs::dbus {
 
@@ -31,6 +32,7 @@ using BusPtr = std::unique_ptr<sd_bus, Freer<sd_bus_close_unref>>;
 // The current objects, which all Links share. Owned by BusServer, outlives every Link.
 struct Published {
     std::unique_ptr<const Objects> objects;
+    const state::Trends* trends = nullptr;   // null: there are none
     const events::Stream* events = nullptr;  // null: there are none
     std::size_t subscribers = 0;             // on the private socket
     bool is_watched_on_bus = false;

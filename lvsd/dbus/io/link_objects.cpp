@@ -67,6 +67,13 @@ int overview(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
                                                            {pattern, *order, first, count, with_servers != 0})));
 }
 
+int trend(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
+    const char* service = nullptr;
+    if (const int r = sd_bus_message_read(m, "s", &service); r < 0) return r;
+    const auto* trends = link_of(m).published().trends;
+    return reply_json(m, state::to_json(trends != nullptr ? trends->of(service) : state::Trend()));
+}
+
 int subscribe(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
     if (!link_of(m).subscribe())
         return sd_bus_reply_method_errorf(m, kLimitsExceeded, "Too many subscribers on the private socket");
@@ -88,6 +95,7 @@ const sd_bus_vtable* vtable_of(Kind kind, bool server_traffic = true) {
         rows.push_back(method_row("Describe", "", "s", "json\0", describe));
         rows.push_back(
             method_row("Overview", "ssuub", "s", "pattern\0order\0first\0count\0with_servers\0json\0", overview));
+        rows.push_back(method_row("Trend", "s", "s", "service\0json\0", trend));
         rows.push_back(method_row("Subscribe", "", "", "", subscribe));
         rows.push_back(method_row("ReadEvents", "tu", "ttta(ttssssssssa{ss})",
                                   "after\0max\0started\0oldest\0newest\0events\0", read_events));

@@ -244,7 +244,7 @@ void MainLoop::carry_out(const ReadHost& read) {
     if (!desired().is_running()) return;
     proxy_.poll();
     addresses_.poll();
-    if (readings_.problems != driver_problems()) on_change();
+    if (readings_.problems != driver_problems() || publisher_.is_old()) on_change();
 }
 
 void MainLoop::end_process() {
@@ -320,7 +320,7 @@ StatusPublisher::Snapshot MainLoop::publish(StatusPublisher::Cause cause) {
     links_.channel().show(*snapshot, readings_.wall_offset_ns);
     if (extent == Extent::summary) return nullptr;
     stats_.certificates = desired().tls->expiries();
-    recent_rates_.fill(snapshot->daemon.ipvs.counted, snapshot->services);
+    recent_rates_.fill(snapshot->daemon.ipvs.counted, snapshot->taken, snapshot->services);
     operators_.show(snapshot);
     return snapshot;
 }

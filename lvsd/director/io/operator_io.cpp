@@ -24,6 +24,7 @@ OperatorIo::OperatorIo(asio::io_context& loop, const Options& options, metrics::
 
 Result<void> OperatorIo::listen(const std::string& socket_path) {
     bus_.emplace(loop_);
+    bus_->show_trends(trends_);
     bus_->on_call(refresh_);
     bus_->show_events(stream_);
     bus_->on_command(
@@ -45,6 +46,7 @@ void OperatorIo::close() {
 
 // A metrics address that cannot be bound does not fail the reload, because no client traffic depends on it.
 void OperatorIo::configure_outputs(const model::Config& config) {
+    metrics_.set_page(config.metrics.has_page ? std::bind_front(&OperatorIo::page, this) : metrics::Server::Page());
     metrics_failure_.reset();
     if (const auto listening = metrics_.listen(config.metrics.listen); !listening) {
         metrics_failure_ = state::Problem{state::Cause::metrics, to_string(listening.error())};
@@ -78,6 +80,17 @@ metrics::Exposition OperatorIo::scrape(metrics::Format format) {
     ++stats_.scrapes;
     const auto& shown = publisher_.shown();
     return metrics::Exposition(shown ? shown : std::make_shared<const state::Snapshot>(), stats_, format);
+}
+
+std::optional<metrics::Resource> OperatorIo::page(std::string_view target) {
+    refresh_(true);
+    const auto& shown = publisher_.shown();
+    return shown ? metrics::page_resource(target, *shown, trends_) : std::nullopt;
+}
+
+void OperatorIo::show(StatusPublisher::Snapshot snapshot) {
+    trends_.record(*snapshot);
+    bus_->update(std::move(snapshot));
 }
 
 // ---- events -----------------------------------------------------------------------------------------------

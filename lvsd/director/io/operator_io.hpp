@@ -24,6 +24,7 @@
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/state/alert_events.hpp"
 #include "lvsd/state/problems.hpp"
+#include "lvsd/state/trends.hpp"
 
 namespace lvs::director {
 
@@ -50,7 +51,7 @@ public:
 
     void emit(events::Event event, Time when);                  // every event passes through here
     void emit_alerts(const std::vector<state::Alert>& alerts);  // if one has begun or ended
-    void show(StatusPublisher::Snapshot snapshot) { bus_->update(std::move(snapshot)); }
+    void show(StatusPublisher::Snapshot snapshot);
     [[nodiscard]] bool is_watched() const { return bus_->is_watched(); }
     void set_status_line(std::string line);
     [[nodiscard]] bool has_callers() const { return !callers_.empty(); }
@@ -60,6 +61,7 @@ public:
 private:
     void on_command(const dbus::Command& command, dbus::Reply reply);
     [[nodiscard]] metrics::Exposition scrape(metrics::Format format);
+    [[nodiscard]] std::optional<metrics::Resource> page(std::string_view target);
 
     asio::io_context& loop_;
     metrics::Stats& stats_;
@@ -75,6 +77,7 @@ private:
     events::AlertEvents alerts_;
     asio::steady_timer alert_timer_{loop_};
     ChangeBacklog backlog_;
+    state::Trends trends_;
     std::optional<dbus::BusServer> bus_;
     Notifier notifier_;
     metrics::Server metrics_;

@@ -34,6 +34,7 @@ void StatusPublisher::on_change(bool waits_for_kernel, bool is_applying) {
 }
 
 void StatusPublisher::show(Cause cause) {
+    built_ = monotonic_now();
     timer_.cancel();
     const auto begun = monotonic_now();
     times_.on_shown(begun, took_);
@@ -41,6 +42,12 @@ void StatusPublisher::show(Cause cause) {
     if (!snapshot) return times_.expire();
     shown_ = std::move(snapshot);
     took_ = monotonic_now() - begun;
+}
+
+bool StatusPublisher::is_old() const {
+    constexpr Duration kStep = std::chrono::seconds(10);
+    constexpr int kShare = 1000;  // such snapshots take at most one part in so many of the time
+    return monotonic_now() - built_ >= std::max(kStep, kShare * took_);
 }
 
 bool StatusPublisher::is_fresh() const {

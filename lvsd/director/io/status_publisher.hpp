@@ -50,6 +50,7 @@ public:
     void show(Cause cause);
     void expire() { times_.expire(); }
     [[nodiscard]] bool is_fresh() const;
+    [[nodiscard]] bool is_old() const;  // the graphs need a snapshot, even if nothing changes and nobody asks
     [[nodiscard]] const Snapshot& shown() const { return shown_; }  // null: nothing yet
     void stop() { timer_.cancel(); }
 
@@ -58,6 +59,7 @@ private:
     Show show_;
     PublishTimes times_;
     Duration took_{};  // time to build the last snapshot
+    Time built_{};
     Snapshot shown_;
 };
 

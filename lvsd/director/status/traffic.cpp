@@ -52,27 +52,36 @@ const char* fast_path_cause(ipvs::FastPath::Cause cause) {
     return "";
 }
 
+std::uint64_t requests_of(const state::Service& service) {
+    std::uint64_t out = 0;
+    for (const auto& route : service.routes)
+        out += route.responses.requests;
+    return out;
+}
+
 }  // namespace
 
-void RecentRates::fill(state::WallTime counted, std::vector<state::Service>& services) {
-    const auto step_of = [](state::WallTime time) { return time.time_since_epoch() / state::kRateStep; };
-    const auto steps = std::max<std::int64_t>(step_of(counted) - step_of(counted_), 0);
-    const auto fresh = std::min<std::int64_t>(steps, state::kRecentRates);
-    const auto seconds = static_cast<std::uint64_t>(steps * (state::kRateStep / std::chrono::seconds(1)));
-    counted_ = counted;
+void RecentRates::fill(state::WallTime counted, state::WallTime now, std::vector<state::Service>& services) {
     auto before = std::exchange(past_, {});
     for (auto& service : services) {
-        const auto& traffic = service.traffic;
-        if (traffic.connections == 0) continue;
+        const bool counts_requests = service.mode == state::ServiceMode::http;
+        const auto total = counts_requests ? requests_of(service) : service.traffic.connections;
+        if (total == 0) continue;
+        const auto read = service.mode == state::ServiceMode::ipvs ? counted : now;
         past_.insert(before.extract(service.name));
-        auto& [connections, rates] = past_[service.name];
+        auto& past = past_.try_emplace(service.name, Past{read, total, {}}).first->second;
+        auto& rates = past.rates;
         rates.resize(state::kRecentRates);
-        if (fresh != 0) {
-            const auto made = traffic.connections - std::min(connections, traffic.connections);
-            std::fill(std::shift_left(rates.begin(), rates.end(), fresh), rates.end(), made / seconds);
-            connections = traffic.connections;
+        past.read = std::min(past.read, read);  // the clock may have been set back
+        if (const std::int64_t steps = (read - past.read) / state::kRateStep; steps > 0) {
+            const auto milliseconds = static_cast<std::uint64_t>((read - past.read) / std::chrono::milliseconds(1));
+            const auto made = total - std::min(past.total, total);
+            const auto fresh = std::min<std::int64_t>(steps, state::kRecentRates);
+            std::fill(std::shift_left(rates.begin(), rates.end(), fresh), rates.end(), 1000 * made / milliseconds);
+            past.read = read;
+            past.total = total;
         }
-        rates.back() = traffic.connection_rate;
+        if (!counts_requests) rates.back() = service.traffic.connection_rate;
         if (std::ranges::max(rates) != 0) service.recent_rates = rates;
     }
 }

@@ -18,15 +18,15 @@ namespace lvs::director {
 // two readings get the mean rate.
 class RecentRates {
 public:
-    // Sets `recent_rates` of the services, whose counters were read at `counted`.
-    void fill(state::WallTime counted, std::vector<state::Service>& services);
+    // Sets `recent_rates` of the services, whose counters were read at `counted` from the kernel, and `now` from lvsd-proxy.
+    void fill(state::WallTime counted, state::WallTime now, std::vector<state::Service>& services);
 
 private:
     struct Past {
-        std::uint64_t connections = 0;
+        state::WallTime read{};
+        std::uint64_t total = 0;
         std::vector<std::uint64_t> rates;
     };
-    state::WallTime counted_{};
     std::map<std::string, Past> past_;  // only services that ever had a connection
 };
 

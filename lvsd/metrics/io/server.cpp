@@ -34,6 +34,14 @@ std::string short_answer(std::string_view status, bool with_body) {
     return head(status, "text/plain; charset=utf-8", framing) + (with_body ? body : "");
 }
 
+std::string page_answer(const Resource& resource, bool with_body) {
+    const auto fields = fmt::format(
+        "Content-Length: {}\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n"
+        "Content-Security-Policy: default-src 'self'\r\n",
+        resource.body.size());
+    return head("200 OK", resource.content_type, fields) + (with_body ? resource.body : "");
+}
+
 // RFC 9112 7.1: the chunk's size in front, a line end behind it.
 std::string chunk(std::string_view body) {
     return body.empty() ? "" : fmt::format("{:x}\r\n{}\r\n", body.size(), body);
@@ -48,8 +56,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
 public:
     using Done = std::function<void()>;
 
-    Connection(asio::io_context& loop, Socket socket, const Server::Provide& provide, Done done)
-        : socket_(std::move(socket)), timer_(loop), provide_(provide), done_(std::move(done)) {
+    Connection(asio::io_context& loop, Socket socket, const Server::Provide& provide, const Server::Page& page,
+               Done done)
+        : socket_(std::move(socket)), timer_(loop), provide_(provide), page_(page), done_(std::move(done)) {
         request_.header_limit(Server::kRequestMax);
         request_.body_limit(0);
     }
@@ -94,8 +103,9 @@ private:
         const std::string_view target(request.target().data(), request.target().size());
         if (!is_head && request.method() != http::verb::get)
             return answer(short_answer("405 Method Not Allowed", true));
-        if (target.substr(0, target.find('?')) != "/metrics") return answer(short_answer("404 Not Found", !is_head));
-        scrape(is_head);
+        if (target.substr(0, target.find('?')) == "/metrics") return scrape(is_head);
+        const auto resource = page_ ? page_(target) : std::nullopt;
+        answer(resource ? page_answer(*resource, !is_head) : short_answer("404 Not Found", !is_head));
     }
 
     void scrape(bool is_head) {
@@ -138,6 +148,7 @@ private:
     Socket socket_;
     asio::steady_timer timer_;
     const Server::Provide& provide_;  // belongs to the server, which drops its connections before it is destroyed
+    const Server::Page& page_;
     Done done_;
     boost::beast::flat_buffer buffer_{Server::kRequestMax};
     Request request_;
@@ -176,7 +187,7 @@ struct Server::Impl : public std::enable_shared_from_this<Server::Impl> {
     }
 
     void serve(Fd fd) {
-        if (connections.size() >= kConnectionsMax) return;
+        if (connections.size() >= (page ? kConnectionsMaxWithPage : kConnectionsMax)) return;
         ErrorCode error;
         Socket socket(loop);
         socket.assign({family, 0}, fd.get(), error);
@@ -184,7 +195,7 @@ struct Server::Impl : public std::enable_shared_from_this<Server::Impl> {
         static_cast<void>(fd.release());  // `socket` owns it now
         const auto id = next_id++;
         const auto connection =
-            std::make_shared<Connection>(loop, std::move(socket), provide, [weak = weak_from_this(), id] {
+            std::make_shared<Connection>(loop, std::move(socket), provide, page, [weak = weak_from_this(), id] {
                 if (const auto self = weak.lock()) self->connections.erase(id);
             });
         connections.emplace(id, connection);
@@ -205,6 +216,7 @@ struct Server::Impl : public std::enable_shared_from_this<Server::Impl> {
 
     asio::io_context& loop;
     Provide provide;
+    Page page;
     asio::posix::stream_descriptor acceptor;
     asio::steady_timer pause;
     int family = 0;
@@ -237,6 +249,10 @@ Result<void> Server::listen(const Listen& where) {
     impl_->where = where;
     impl_->accept();
     return {};
+}
+
+void Server::set_page(Page page) {
+    impl_->page = std::move(page);
 }
 
 void Server::stop() {

@@ -20,6 +20,7 @@
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/metrics/metrics.hpp"
+#include "lvsd/metrics/page.hpp"
 #include "lvsd/runtime/asio.hpp"
 
 namespace lvs::metrics {
@@ -27,6 +28,7 @@ namespace lvs::metrics {
 class Server {
 public:
     static constexpr std::size_t kConnectionsMax = 8;
+    static constexpr std::size_t kConnectionsMaxWithPage = 32;  // one browser opens up to six
     static constexpr std::size_t kRequestMax = 8192;
     static constexpr std::size_t kSlice = 64 * 1024;
     static constexpr Duration kRequestTime = std::chrono::seconds(5);
@@ -34,6 +36,7 @@ public:
 
     using Listen = std::variant<std::monostate, Endpoint, std::string>;  // nowhere, TCP, path of a unix socket
     using Provide = std::function<Exposition(Format)>;
+    using Page = std::function<std::optional<Resource>(std::string_view target)>;
 
     Server(asio::io_context& loop, Provide provide);
     ~Server();
@@ -44,6 +47,8 @@ public:
     // server does not listen at all. A stale Unix socket file is replaced. The socket has mode 0666, so every user who
     // can reach its path can read the metrics.
     [[nodiscard]] Result<void> listen(const Listen& where);
+    // Serves all other paths from `page`. Empty: they are not found.
+    void set_page(Page page);
     // Closes everything; pending handlers end.
     void stop();
     [[nodiscard]] std::size_t connections() const;

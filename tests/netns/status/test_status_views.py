@@ -126,7 +126,7 @@ def test_a_file_that_was_never_loaded_and_then_is_applied(pair):
     wait_for(lambda: "10.0.0.3:80" in first.servers("www") and not page.of("dialog", "open"), 20, "it is applied")
     first.config.write_text(first.good.replace("vrid", "vird"))
     page.click("#plan")
-    page.shows("dialog", "cannot be applied", "did you mean `vrid`?")
+    page.shows("dialog", "did you mean `vrid`?")
 
 
 def test_a_director_that_cannot_balance(pair):
@@ -161,10 +161,10 @@ def test_the_page_drains_a_server_and_changes_its_weight(pair):
     page.click('[data-action="open"]')
     page.click('[data-action="drain"][data-target="www/10.0.0.1:80"]')
     page.type('[name="reason"]', "<b>new disk</b>")
-    page.of('[name="seconds"]', 'value = "900"')
+    page.choose('[name="seconds"]', "900")
     assert not first.server()["overrides"]
     page.click("#confirm")
-    page.shows("#services", "draining, <b>new disk</b>, ends in 14 min")
+    page.shows("#services", "drain", "<b>new disk</b>, ends in 14 min")
     page.shows("#events", "www: 10.0.0.1:80: drain")
     assert "10.0.0.1:80: drain (service www): <b>new disk</b>" in first.screen("www")
     page.click('[data-action="enable"]')
@@ -181,7 +181,7 @@ def test_the_page_and_top_show_the_responses_of_routes_and_servers(pair):
     first.accept(first.good.replace(SERVERS, 'name = "shop", servers = [{ address = "127.0.0.1:9", name = "web-1", upper_threshold = 9 }]'))
     wait_for(lambda: first.node.run(["curl", "-s", VIP]) and first.server()["responses"]["recent_errors"], 20, "a request has failed")
     first.page.click('[data-action="open"]')
-    first.page.shows("#services", "web-1 127.0.0.1:9", "route shop", "requests, 100 % 5xx", "queue shop", "0 waiting")
+    first.page.shows("#services", "web-1", "127.0.0.1:9", "pool shop", "100 %", "Waiting")
     with Terminal(["lvsctl", "--socket", first.socket, "top"]) as top:
         top.shows("www", "q quit")
         top.type("\r")
@@ -219,7 +219,7 @@ def test_the_page_makes_a_cluster_applies_on_all_and_goes_back(pair):
     first.config.write_text(first.config.read_text().replace("10.0.0.2:80", "10.0.0.3:80"))
     first.page.click("#plan")
     first.page.shows("dialog", "Apply the configuration on disk?", "all directors")
-    first.page.of('[name="within"]', 'value = "600"')
+    first.page.choose('[name="within"]', "600")
     first.page.click("#confirm")
     second.page.shows("#history", "root on d1", "lvsd goes back in")
     assert "10.0.0.3:80" in second.servers("www")
@@ -233,7 +233,7 @@ def test_the_page_makes_a_cluster_applies_on_all_and_goes_back(pair):
     first.page.click('[data-action="add-server"]')
     first.page.type('[name="address"]', "10.0.0.9:80")
     first.page.click("#confirm")
-    first.page.shows("#services", "10.0.0.9:80 (added at run time)")
+    first.page.shows("#services", "10.0.0.9:80", "added at run time")
     wait_for(lambda: "10.0.0.9:80" in second.servers("www"), 20, "the other director has it")
 
 
@@ -250,5 +250,5 @@ def test_a_thousand_services(pair):
     page.click('[data-action="page"][data-target="50"]')
     page.shows("#pages", "51 to 100 of 1000")
     page.type("#filter", "s777")
-    wait_for(lambda: page.of("#services", "children.length") == 1, 20, "one service is left")
+    wait_for(lambda: page.of("#services tbody", "children.length") == 1, 20, "one service is left")
     assert "... and 992 more" in first.screen()

@@ -31,6 +31,7 @@ user = "lvsd-notify"
 timeout = "10s"
 
 [metrics]
+page = false
 server_traffic = true
 
 [cluster]

@@ -12,7 +12,7 @@ TEST(RecentRates, GapsGetTheMeanAndAQuietMinuteIsEmpty) {
     const auto read = [&recent](int second, std::uint64_t connections, std::uint64_t rate) {
         std::vector<state::Service> services(1);
         services[0].traffic = {.connections = connections, .connection_rate = rate};
-        recent.fill(state::WallTime(std::chrono::seconds(1'000'000 + second)), services);
+        recent.fill(state::WallTime(std::chrono::seconds(1'000'000 + second)), {}, services);
         return services[0].recent_rates;
     };
     EXPECT_EQ(read(0, 100, 5).back(), 5U);
@@ -21,6 +21,17 @@ TEST(RecentRates, GapsGetTheMeanAndAQuietMinuteIsEmpty) {
     EXPECT_THAT(std::vector(rates.end() - 5, rates.end()), testing::ElementsAre(0, 5, 10, 10, 20));
     EXPECT_EQ(read(6, 160, 20), rates) << "another snapshot of the same reading";
     EXPECT_TRUE(read(100, 3, 0).empty()) << "somebody zeroed the counters";
+}
+
+TEST(RecentRates, CountRequestsOnOpenConnectionsWithoutTheKernel) {
+    RecentRates recent;
+    std::vector<state::Service> services(1);
+    services[0].mode = state::ServiceMode::http;
+    services[0].routes.emplace_back().responses.requests = 1;
+    recent.fill({}, state::WallTime(std::chrono::seconds(1000)), services);
+    services[0].routes[0].responses.requests = 23;
+    recent.fill({}, state::WallTime(std::chrono::seconds(1002)), services);
+    EXPECT_THAT(services[0].recent_rates, testing::Contains(11));
 }
 
 TEST(FastShares, CountBetweenTwoReadings) {
