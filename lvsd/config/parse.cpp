@@ -81,6 +81,9 @@ std::string explain(std::string_view description) {
             return fmt::format("`{}` is defined twice", rest.substr(first + 1, last - first - 1));
     }
     std::string out = fmt::format("not valid TOML: {}", description);
+    if (description.starts_with("inline table") && (description.ends_with("'\\n'") || description.ends_with("'\\r'")))
+        return out +
+               " ({ ... } must be on one line; write a long one as a section, such as [[virtual_service.NAME.routes]])";
     for (const std::string_view what :
          {"boolean", "decimal integer", "floating-point", "time", "date", "value: could not"})
         if (description.starts_with(what)) return out + " (put text, addresses and durations in quotes)";

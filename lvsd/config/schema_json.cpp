@@ -44,6 +44,14 @@ Schema any_of(const Schema& first, const Schema& second) {
     return with_member("anyOf", boost::json::array{first, second});
 }
 
+// With anyOf, an editor cannot know which form was meant, and marks a whole table for one wrong key.
+Schema text_or(Schema table, const Schema& text) {
+    table["type"] = boost::json::array{"string", "object"};
+    table["if"] = of_type("string");
+    table["then"] = text;
+    return table;
+}
+
 Schema pattern(std::string_view regex) {
     return {{"type", "string"}, {"pattern", regex}};
 }
@@ -158,7 +166,7 @@ Schema requiring(std::string_view key) {
 Schema object(std::string_view doc, std::span<const KeySpec> keys) {
     Schema out{{"type", "object"}, {"description", doc}, {"additionalProperties", false}};
     if (std::ranges::count(keys, "srv", &KeySpec::key) != 0) {
-        out["oneOf"] = boost::json::array{requiring("address"), requiring("srv")};
+        out["else"] = with_member("oneOf", boost::json::array{requiring("address"), requiring("srv")});  // of text_or()
     } else {
         auto& required = out["required"].emplace_array();
         for (const auto& key : keys)
@@ -197,12 +205,22 @@ std::string_view doc_of(std::string_view section) {
 
 Schema check_schema(std::span<const KindSpec> kinds) {
     boost::json::array names, forms;
-    for (const auto& kind : kinds)
+    Schema keys;  // editors complete only keys that depend on no condition
+    for (const auto& kind : kinds) {
         names.emplace_back(kind.kind);
-    forms.push_back(with_member("enum", names));
-    for (const auto& kind : kinds)
-        forms.push_back(check_of(kind));
-    return with_member("anyOf", forms);
+        const auto form = check_of(kind);
+        for (const auto& key : form.at("properties").as_object())
+            keys.emplace(key.key(), with_member("description", key.value().at("description")));
+        auto has_kind = requiring("kind");
+        has_kind["type"] = "object";
+        has_kind["properties"] = with_member("kind", with_member("enum", text_array({&kind.kind, 1})));
+        forms.push_back(Schema{{"if", has_kind}, {"then", form}});
+    }
+    keys["kind"] = with_member("enum", names);
+    auto table = requiring("kind");
+    table["properties"] = std::move(keys);
+    table["allOf"] = std::move(forms);
+    return text_or(std::move(table), with_member("enum", names));
 }
 
 Schema director_schema() {
@@ -251,9 +269,9 @@ Schema top_properties() {
 Schema definitions(std::span<const KindSpec> kinds) {
     Schema out;
     for (const auto& spec : item_specs())
-        out[spec.section] = any_of(pattern(spec.pattern), object(doc_of(spec.section), spec.keys()));
+        out[spec.section] = text_or(object(doc_of(spec.section), spec.keys()), pattern(spec.pattern));
     out["server_settings"] = server_settings_schema();
-    out["server"] = any_of(pattern(kHostPattern), object(doc_of("server"), model::server_members().keys()));
+    out["server"] = text_or(object(doc_of("server"), model::server_members().keys()), pattern(kHostPattern));
     out["check"] = check_schema(kinds);
     return out;
 }

@@ -520,6 +520,29 @@ void warn_of_other_protocol(const ServiceDraft& draft, Report& report) {
                             found->first, found->second));
 }
 
+// A proxy in front may have ended TLS, or may use TLS for a client that does not.
+void warn_of_wrong_scheme(const ServiceDraft& draft, Report& report) {
+    constexpr std::uint16_t kHttpsPort = 443;
+    const auto& service = draft.service;
+    const auto* address = std::get_if<Endpoint>(&service.match);
+    if (address == nullptr || address->port != kHttpsPort || draft.routes.empty() || service.runs_on(Planes::tls) ||
+        !service.proxy.trusted_proxies.written.empty())
+        return;
+    if (!service.ends_tls())
+        return report.warn(draft.routes.front().place,
+                           "these routes speak plain HTTP on port 443, so no HTTPS client gets a response; add "
+                           "`certificates` or `acme`, or pass TLS through with `sni`");
+    for (std::size_t i = 0; i < draft.routes.size(); ++i) {
+        const auto& route = draft.routes[i];
+        const auto* redirect = std::get_if<Redirect>(&service.routes[i].action);
+        const bool changes_path = route.given("rewrite") || route.given("strip_prefix");
+        if (redirect != nullptr && redirect->url == "https" && !changes_path)
+            report.warn(route.place_of("redirect"),
+                        "this service is HTTPS already, so its clients would be redirected for ever; move the route to "
+                        "the service on port 80");
+    }
+}
+
 }  // namespace
 
 void validate_route_keys(const ServiceDraft& draft, Report& report) {
@@ -542,6 +565,7 @@ void validate_route_keys(const ServiceDraft& draft, Report& report) {
                                                       : "has the same `name`; rename one"));
     }
     warn_of_other_protocol(draft, report);
+    warn_of_wrong_scheme(draft, report);
     warn_of_shadows(draft, report);
     warn_of_detours(draft, report);
     warn_of_unguarded_hosts(draft, report);

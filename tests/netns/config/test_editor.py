@@ -140,3 +140,20 @@ def test_the_hook_of_pre_commit(repository):
     typed(repository, "git", "add", "-A")
     status, said = typed(repository, "pre-commit", "run", "--all-files")
     assert status == 1 and re.search(r"^lvsd-b\.toml:1:1: .*did you mean `virtual_router`", said, re.M), said
+
+
+@pytest.mark.parametrize("line", ['routes = [{ path = "/", typo = 1 }]', 'check = { kind = "http", typo = 1 }',
+                                  'servers = [{ address = "10.0.0.1:80", typo = 1 }]'])
+def test_the_schema_names_the_wrong_key_of_an_inline_table(schema, line):
+    error, = schema.iter_errors(tomllib.loads(f'[virtual_service.web]\naddress = "192.0.2.10:80"\n{line}'))
+    assert error.validator == "additionalProperties" and "'typo'" in error.message
+
+
+@pytest.mark.parametrize("lines, advice", [
+    ('routes = [{ path = "/",\nrespond = 200 }]', "[[virtual_service.NAME.routes]]"),
+    ("routes = [{ respond = 200 }]", "plain HTTP on port 443"),
+    ('acme = true\nroutes = [{ host = "example.org", redirect = "https" }]\n[acme]\naccept_terms = true', "redirected for ever"),
+])
+def test_a_usual_mistake_in_routes_gets_advice(tmp_path, lines, advice):
+    (tmp_path / "lvsd.toml").write_text(f'[virtual_service.web]\naddress = "192.0.2.10:443"\n{lines}\n')
+    assert advice in subprocess.run([LVSD, "--check", "--config", tmp_path / "lvsd.toml"], capture_output=True, text=True, check=False).stderr

@@ -38,7 +38,7 @@ def text_keys() -> list[tuple[str, str, dict]]:
     schema = json.loads(subprocess.check_output(["lvsd", "--print-schema"]))
     found = [("", "include", schema["properties"]["include"])]
     for name, part in {**schema["properties"], **schema["$defs"]}.items():
-        for table in part.get("anyOf", [part.get("additionalProperties") or part]):
+        for table in [form["then"] for form in part.get("allOf", [])] or [part.get("additionalProperties") or part]:
             keys = table.get("properties", {})
             place = f"check {keys['kind']['enum'][0]}" if name == "check" and keys else name
             found += [(place, key, about) for key, about in keys.items() if about.get("type") not in ("integer", "boolean", "object")]

@@ -59,12 +59,12 @@ def lost(name: str, facts: set[str]) -> list[str]:
 def facts_of_schema(node: dict, path: str):
     if "$ref" in node:
         yield f"{path}: a {node['$ref'].rpartition('/')[2]}"
-    if "type" in node:
-        yield f"{path}: {node['type']}"
+    types = node.get("type", [])
+    yield from (f"{path}: {each}" for each in ([types] if isinstance(types, str) else types))
     if "default" in node:
         yield f"{path}: default {json.dumps(node['default'])}"
     yield from (f"{path}: {json.dumps(choice)}" for choice in node.get("enum", []))
-    for each in node.get("anyOf", []):
+    for each in [*node.get("anyOf", []), *(form["then"] for form in [node, *node.get("allOf", [])] if "then" in form)]:
         kinds = each.get("properties", {}).get("kind", {}).get("enum", [])
         yield from facts_of_schema(each, f"{path}({kinds[0]})" if kinds else path)
     if "items" in node:

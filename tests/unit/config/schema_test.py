@@ -9,7 +9,7 @@ import subprocess
 import sys
 import tomllib
 
-IGNORED = {"$schema", "title", "description", "writeOnly", "default", "$defs"}
+IGNORED = {"$schema", "title", "description", "writeOnly", "default", "$defs", "then", "else"}
 TYPES = {"object": dict, "array": list, "string": str, "boolean": bool, "integer": int}
 
 
@@ -27,7 +27,9 @@ class Validator:
     def keyword(self, schema: dict, name: str, argument, value) -> bool:
         match name:
             case "$ref": return self.check(self.root["$defs"][argument.removeprefix("#/$defs/")], value)
-            case "type": return is_type(value, argument)
+            case "type": return any(is_type(value, one) for one in ([argument] if isinstance(argument, str) else argument))
+            case "if": return self.check(schema.get("then" if self.check(argument, value) else "else", {}), value)
+            case "allOf": return all(self.check(one, value) for one in argument)
             case "enum": return value in argument
             case "anyOf": return any(self.check(one, value) for one in argument)
             case "oneOf": return sum(self.check(one, value) for one in argument) == 1
