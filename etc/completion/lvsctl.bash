@@ -15,7 +15,7 @@ _lvsctl() {
             option=''
         elif [[ $word == -* ]]; then
             [[ $word == --system ]] && where=(--system)
-            [[ $word == --socket ]] || grep -qE "^  $word [A-Z]" <<<"$help" && option=$word
+            [[ $word == --socket || $word == --host ]] || grep -qE "^  $word [A-Z]" <<<"$help" && option=$word
         elif _lvsctl_commands "$help" | grep -qxF "$word"; then
             path+=("$word")
             help=$(lvsctl "${path[@]}" --help 2>/dev/null)
@@ -52,7 +52,7 @@ _lvsctl_commands() {
     sed -n '/^Options:/,$s/^  \([a-z][a-z-]*\) .*/\1/p' <<<"$1"
 }
 _lvsctl_options() {
-    printf '%s\n' --socket --system --no-pager
+    printf '%s\n' --socket --system --host --no-pager
     grep -oE '^  (-h,)?--[a-z-]+' <<<"$1" | sed 's/.*--/--/'
 }
 _lvsctl_names() {

@@ -20,7 +20,7 @@ function __lvsctl_complete
             set option
         else if string match -q -- '-*' $word
             test $word = --system; and set where --system
-            if test $word = --socket; or string match -qr -- "^  $word [A-Z]" $help
+            if contains -- $word --socket --host; or string match -qr -- "^  $word [A-Z]" $help
                 set option $word
             end
         else if contains -- $word (__lvsctl_commands $help | cut -f1)
@@ -55,7 +55,7 @@ function __lvsctl_complete
                 case '*'
                     __lvsctl_commands $help
             end
-            printf '%s\n' --socket --system --no-pager
+            printf '%s\n' --socket --system --host --no-pager
             printf '%s\n' $help | grep -oE -- '^  (-h,)?--[a-z-]+' | sed 's/.*--/--/'
     end
 end

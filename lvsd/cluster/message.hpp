@@ -55,6 +55,8 @@ struct Prepare {
     bool force = false;
     std::vector<std::uint64_t> former;  // hashes of the files that the sender runs with
     Lineage base{};                     // a director refuses if this lacks its head; empty: none does
+    bool is_dry_run = false;            // the Vote ends it
+    bool is_rollback = false;
 };
 struct Vote {  // answers Prepare and Switch
     RevisionId revision = 0;
@@ -87,9 +89,26 @@ struct Counted {
     bool is_counting = false;  // `connections` lacks those of a server
 };
 
+// Before a director takes traffic from a server (lvsd/director/commands/server_commands.hpp).
+struct ServerChange {
+    std::string target{};  // as the operator wrote it
+    std::string action{};  // the name of a dbus::ServerAction, or "remove"
+    std::uint32_t weight = 0;
+};
+struct ProposeChange {
+    std::uint64_t question = 0;
+    ServerChange change{};
+    bool is_limited = false;  // the caller may only drain
+};
+struct ChangeVote {
+    std::uint64_t question = 0;
+    std::string refusal{};                // empty: none
+    std::vector<ServerChange> pending{};  // the sender's own changes that wait for votes
+};
+
 struct UnknownMessage {};  // its kind or its topic is of a later version; the receiver ignores it
 
 using Message = std::variant<Hello, Welcome, Update, Saved, Prepare, Vote, Switch, Finish, CountConnections, Counted,
-                             UnknownMessage>;
+                             ProposeChange, ChangeVote, UnknownMessage>;
 
 }  // namespace lvs::cluster

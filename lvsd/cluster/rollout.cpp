@@ -13,7 +13,7 @@ constexpr Duration kWriteTimeout = std::chrono::seconds(10);
 }  // namespace
 
 Rollout::Rollout(Time now, Replica& replica, Prepare prepare, const std::vector<MemberStatus>& members)
-    : prepare_(std::move(prepare)), deadline_(now + kPlanTimeout) {
+    : prepare_(std::move(prepare)), deadline_(now + (is_dry_run() ? kDryRunTimeout : kPlanTimeout)) {
     for (const auto& member : members) {
         directors_.push_back(
             {member.id, member.name, replica.epoch(member.id), member.is_connected ? Outcome::asked : Outcome::absent});
@@ -25,7 +25,10 @@ Rollout::Rollout(Time now, Replica& replica, Prepare prepare, const std::vector<
 void Rollout::on_vote(DirectorId from, Vote vote) {
     const auto director = std::ranges::find(directors_, from, &Director::id);
     if (vote.revision != revision().id || director == directors_.end() || stage_ > Stage::switching) return;
-    if (!vote.refusal.empty()) {
+    if (is_dry_run()) {
+        director->result = vote.refusal.empty() ? Outcome::accepted : Outcome::refused;
+        director->plan = std::move(vote);
+    } else if (!vote.refusal.empty()) {
         if (failure_.empty()) failure_ = fmt::format("{} refuses: {}", director->name, vote.refusal);
     } else if (director->result == Outcome::asked) {
         director->result = Outcome::accepted;
@@ -36,6 +39,7 @@ void Rollout::on_vote(DirectorId from, Vote vote) {
 }
 
 void Rollout::update(Time now, Replica& replica) {
+    if (is_dry_run()) return collect_votes(now, replica);
     if (stage_ <= Stage::switching) check_directors(now, replica);
     if (stage_ <= Stage::switching && !failure_.empty()) {
         finish(replica);
@@ -47,6 +51,17 @@ void Rollout::update(Time now, Replica& replica) {
     }
     if (stage_ == Stage::switching) switch_next(now, replica);
     if (stage_ == Stage::writing) check_written(now, replica);
+}
+
+void Rollout::collect_votes(Time now, Replica& replica) {
+    for (auto& each : directors_) {
+        if (each.result != Outcome::asked || each.id == replica.id()) continue;
+        if (now >= deadline_ || replica.epoch(each.id) != each.epoch)
+            on_vote(each.id, {revision().id, "it does not answer"});
+    }
+    if (has_ended() || std::ranges::count(directors_, Outcome::asked, &Director::result) != 0) return;
+    finish(replica);  // a director that knows no dry run waits for this
+    stage_ = Stage::ended;
 }
 
 void Rollout::check_directors(Time now, const Replica& replica) {

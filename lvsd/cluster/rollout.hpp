@@ -8,6 +8,8 @@
 //
 // A refusal, a lost connection or a timeout before the commit ends the rollout. A director that has switched then finds
 // that it does not run the head of its history, and goes back. So does one that loses the coordinator, or restarts.
+//
+// A dry run ends after `planning`, with the votes of all directors.
 #pragma once
 
 #include <optional>
@@ -18,13 +20,14 @@
 
 namespace lvs::cluster {
 
-inline constexpr Duration kPlanTimeout = std::chrono::seconds(45);  // for the files, the lookups and the new checks
+inline constexpr Duration kPlanTimeout = std::chrono::seconds(45);    // for the files, the lookups and the new checks
+inline constexpr Duration kDryRunTimeout = std::chrono::seconds(20);  // callers of D-Bus wait 25 s
 inline constexpr Duration kSwitchTimeout = std::chrono::seconds(20);
 
 class Rollout {
 public:
     struct Director {
-        enum class Result : std::uint8_t { absent, asked, accepted, switched, written };
+        enum class Result : std::uint8_t { absent, asked, refused, accepted, switched, written };
         DirectorId id = 0;
         std::string name;
         std::uint64_t epoch = 0;  // Replica::epoch() at the start
@@ -39,6 +42,7 @@ public:
 
     [[nodiscard]] Time deadline() const { return deadline_; }
     [[nodiscard]] bool has_ended() const { return stage_ == Stage::ended; }
+    [[nodiscard]] bool is_dry_run() const { return prepare_.is_dry_run; }
     [[nodiscard]] bool is_committed() const { return is_committed_; }
     [[nodiscard]] const std::string& failure() const { return failure_; }  // "lb-b refuses: ..."; empty: none
     [[nodiscard]] const Revision& revision() const { return prepare_.revision; }
@@ -46,6 +50,7 @@ public:
 
 private:
     enum class Stage : std::uint8_t { planning, switching, writing, ended };
+    void collect_votes(Time now, Replica& replica);
     void check_directors(Time now, const Replica& replica);
     void switch_next(Time now, Replica& replica);
     void check_written(Time now, const Replica& replica);

@@ -53,10 +53,13 @@ LVS_PROTO_FIELDS(cluster::Hello, id, session, name, seen, needs);
 LVS_PROTO_FIELDS(cluster::Welcome, key, refusal);
 LVS_PROTO_FIELDS(cluster::Update, topic, state);
 LVS_PROTO_FIELDS(cluster::Saved, stored);
-LVS_PROTO_FIELDS(cluster::Prepare, revision, files, force, former, base);
+LVS_PROTO_FIELDS(cluster::Prepare, revision, files, force, former, base, is_dry_run, is_rollback);
 LVS_PROTO_FIELDS(cluster::Vote, revision, refusal, masters, last_number, has_it, changes, notes, lineage, cannot_write);
 LVS_PROTO_FIELDS(cluster::Switch, revision);
 LVS_PROTO_FIELDS(cluster::Finish, revision);
+LVS_PROTO_FIELDS(cluster::ServerChange, target, action, weight);
+LVS_PROTO_FIELDS(cluster::ProposeChange, question, change, is_limited);
+LVS_PROTO_FIELDS(cluster::ChangeVote, question, refusal, pending);
 LVS_PROTO_FIELDS(cluster::CountConnections, question, target);
 LVS_PROTO_FIELDS(cluster::Counted, question, connections, is_draining, is_in_use, is_counting);
 LVS_PROTO_FIELDS(cluster::Index::Entry, revision, age, files);
@@ -70,22 +73,27 @@ struct Mapping<cluster::Message> {
     using Field = cluster::pb::Message;
 
     static void write(const cluster::Message& message, Field& field) {
-        std::visit(Overloaded{
-                       [&field](const cluster::Hello& each) { protobuf::write(each, *field.mutable_hello()); },
-                       [&field](const cluster::Welcome& each) { protobuf::write(each, *field.mutable_welcome()); },
-                       [&field](const cluster::Update& each) { protobuf::write(each, *field.mutable_update()); },
-                       [&field](const cluster::Saved& each) { protobuf::write(each, *field.mutable_saved()); },
-                       [&field](const cluster::Prepare& each) { protobuf::write(each, *field.mutable_prepare()); },
-                       [&field](const cluster::Vote& each) { protobuf::write(each, *field.mutable_vote()); },
-                       [&field](const cluster::Switch& each) { protobuf::write(each, *field.mutable_switch_now()); },
-                       [&field](const cluster::Finish& each) { protobuf::write(each, *field.mutable_finish()); },
-                       [&field](const cluster::CountConnections& each) {
-                           protobuf::write(each, *field.mutable_count_connections());
-                       },
-                       [&field](const cluster::Counted& each) { protobuf::write(each, *field.mutable_counted()); },
-                       [](cluster::UnknownMessage) {},
-                   },
-                   message);
+        std::visit(
+            Overloaded{
+                [&field](const cluster::Hello& each) { protobuf::write(each, *field.mutable_hello()); },
+                [&field](const cluster::Welcome& each) { protobuf::write(each, *field.mutable_welcome()); },
+                [&field](const cluster::Update& each) { protobuf::write(each, *field.mutable_update()); },
+                [&field](const cluster::Saved& each) { protobuf::write(each, *field.mutable_saved()); },
+                [&field](const cluster::Prepare& each) { protobuf::write(each, *field.mutable_prepare()); },
+                [&field](const cluster::Vote& each) { protobuf::write(each, *field.mutable_vote()); },
+                [&field](const cluster::Switch& each) { protobuf::write(each, *field.mutable_switch_now()); },
+                [&field](const cluster::Finish& each) { protobuf::write(each, *field.mutable_finish()); },
+                [&field](const cluster::ProposeChange& each) {
+                    protobuf::write(each, *field.mutable_propose_change());
+                },
+                [&field](const cluster::ChangeVote& each) { protobuf::write(each, *field.mutable_change_vote()); },
+                [&field](const cluster::CountConnections& each) {
+                    protobuf::write(each, *field.mutable_count_connections());
+                },
+                [&field](const cluster::Counted& each) { protobuf::write(each, *field.mutable_counted()); },
+                [](cluster::UnknownMessage) {},
+            },
+            message);
     }
 
     static bool take(Field& field, cluster::Message& message) {
@@ -108,6 +116,10 @@ struct Mapping<cluster::Message> {
                 return protobuf::take(*field.mutable_switch_now(), message.emplace<cluster::Switch>());
             case Field::kFinish:
                 return protobuf::take(*field.mutable_finish(), message.emplace<cluster::Finish>());
+            case Field::kProposeChange:
+                return protobuf::take(*field.mutable_propose_change(), message.emplace<cluster::ProposeChange>());
+            case Field::kChangeVote:
+                return protobuf::take(*field.mutable_change_vote(), message.emplace<cluster::ChangeVote>());
             case Field::kCountConnections:
                 return protobuf::take(*field.mutable_count_connections(), message.emplace<cluster::CountConnections>());
             case Field::kCounted:

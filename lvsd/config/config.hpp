@@ -64,6 +64,12 @@ struct Sources {
 // Whether a name in `preferred` or [director.NAME] means the director with this name or host name.
 [[nodiscard]] bool names_director(std::string_view written, std::string_view director);
 [[nodiscard]] std::vector<std::string> files_matching(const std::string& pattern);  // sorted
+// The patterns of `include` in the text of a main file, as it has them. Empty also if the text is no valid TOML.
+[[nodiscard]] std::vector<std::string> included_patterns(std::string_view text);
+// Also reads a pipe. It stops soon after kMaxFileSize bytes.
+[[nodiscard]] Result<std::string> read_text(const std::string& path);
+// Whether the mode of the file or of a folder above it keeps other users out. False if it does not exist.
+[[nodiscard]] bool is_restricted(const std::string& path);
 // True: load() would read the same texts again.
 [[nodiscard]] bool is_current(const Sources& sources);
 

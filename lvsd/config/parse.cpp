@@ -131,6 +131,13 @@ std::string unreadable(const Error& error) {
     return fmt::format("cannot be read: {}", error.code.message());
 }
 
+std::vector<std::string> patterns_in(const Table::value_type& include, Report& report) {
+    const Value only{include.place, Table{include}};
+    const auto fields = read_fields(only, "the file", top_keys(), report);
+    const auto* patterns = fields.get<std::vector<std::string>>("include");
+    return patterns != nullptr ? *patterns : std::vector<std::string>();
+}
+
 // Reads the file, the files it includes, and the files that its checks name.
 class FileReader {
 public:
@@ -174,14 +181,10 @@ private:
     void follow_includes() {
         const auto* entry = find(std::get<Table>(files_.front().data), "include");
         if (entry == nullptr) return;
-        const Value only{entry->place, Table{*entry}};
-        const auto fields = read_fields(only, "the file", top_keys(), report_);
-        const auto* patterns = fields.get<std::vector<std::string>>("include");
-        if (patterns == nullptr) return;
         const auto slash = path_.rfind('/');
         const auto folder = slash == std::string::npos ? std::string() : path_.substr(0, slash + 1);
         const auto place = entry->value.place;
-        for (const auto& written : *patterns) {
+        for (const auto& written : patterns_in(*entry, report_)) {
             const auto pattern = written.starts_with('/') ? written : folder + written;
             auto matches = instead_ != nullptr ? texts_matching(pattern, *instead_) : files_matching(pattern);
             const auto& found = sources_.patterns.emplace_back(pattern, std::move(matches)).second;
@@ -219,6 +222,13 @@ std::optional<Value> read_toml(std::string_view text, Report& report, std::uint3
         return std::nullopt;
     }
     return convert(parsed.table(), file);
+}
+
+std::vector<std::string> included_patterns(std::string_view text) {
+    Report ignored("");
+    const auto root = read_toml(text, ignored);
+    const auto* entry = root ? find(std::get<Table>(root->data), "include") : nullptr;
+    return entry != nullptr ? patterns_in(*entry, ignored) : std::vector<std::string>();
 }
 
 Loaded parse(std::string_view text, std::string_view file, std::span<const KindSpec> kinds, const ReadFile& read_file,

@@ -427,8 +427,6 @@ private:
     Report& report_;
 };
 
-// Reads a file. If the file is too large, it stops soon after kMaxFileSize bytes.
-[[nodiscard]] Result<std::string> read_text(const std::string& path);
 [[nodiscard]] std::vector<std::string> texts_matching(const std::string& pattern, const Texts& texts);  // their paths
 // The ReadFile that load() uses.
 [[nodiscard]] Result<std::string> read_named_file(const std::string& path);

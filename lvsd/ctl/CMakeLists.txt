@@ -11,9 +11,9 @@ target_link_libraries(lvs_ctl_new PUBLIC lvs_base)
 target_link_libraries(lvs_ctl PUBLIC lvs_ipvs lvs_state PRIVATE lvs_proxy_router Boost::json PkgConfig::SYSTEMD)
 
 # One file per group of commands; each has a table that main.cpp goes through.
-add_executable(lvsctl main.cpp outcome.cpp show.cpp watch.cpp apply.cpp change.cpp cluster.cpp config/config_check.cpp
+add_executable(lvsctl main.cpp outcome.cpp show.cpp watch.cpp apply.cpp draft.cpp remote.cpp change.cpp cluster.cpp config/config_check.cpp
     health.cpp config/config_new.cpp doctor/doctor_command.cpp trace/trace_command.cpp lvsd_program.cpp top/top_command.cpp switchover.cpp
     renew.cpp backup.cpp)
 target_compile_definitions(lvsctl PRIVATE LVSD_LIBEXECDIR="${LVSD_LIBEXECDIR}")
-target_link_libraries(lvsctl PRIVATE lvs_ctl lvs_ctl_new CLI11::CLI11 Boost::json PkgConfig::SYSTEMD PkgConfig::NCURSES)
+target_link_libraries(lvsctl PRIVATE lvs_ctl lvs_ctl_new lvs_config CLI11::CLI11 Boost::json PkgConfig::SYSTEMD PkgConfig::NCURSES)
 install(TARGETS lvsctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

@@ -3,21 +3,28 @@
 // The commands plan, apply, reload, confirm, history and rollback.
 #include <fmt/core.h>
 
-#include <cstdlib>
 #include <ctime>
-#include <filesystem>
 
 #include "lvsd/ctl/cells.hpp"
 #include "lvsd/ctl/change.hpp"
+#include "lvsd/ctl/lvsd_program.hpp"
 
 namespace lvs::ctl {
 namespace {
 
 namespace json = boost::json;
 
-// lvsd reads the file and has another working directory, so it needs an absolute path.
-std::string absolute(const std::string& path) {
-    return path.empty() ? path : std::filesystem::absolute(path).lexically_normal().string();
+constexpr const char* kDraftHelp =
+    "configuration file, or - for standard input; default: the file lvsd was started with";
+
+MethodCall apply_call(const model::DraftFiles& draft, CallOptions options) {
+    if (!draft.empty()) options["files"] = draft;
+    return {"Apply", {draft.empty() ? std::string() : draft.front().path, std::move(options)}};
+}
+
+json::array list_in(const json::value& answer, const char* name) {
+    const auto* found = answer.as_object().if_contains(name);
+    return found != nullptr ? found->as_array() : json::array();
 }
 
 std::string readable(const json::value& plan) {
@@ -69,18 +76,43 @@ void print_warnings(const Context& context, const json::value& plan) {
             fmt::print(stderr, "lvsctl: warning: {}\n", text_of(warning));
 }
 
+// This director's plan, and the word of those directors that accept it.
+std::string dry_run_text(const json::value& answer) {
+    auto out = readable(answer);
+    for (const auto& each : list_in(answer, "directors")) {
+        const auto name = text_of(each.at("name"));
+        if (each.at("result") == "accepts" && each.at("changes") == true && answer.at("changes") == false)
+            out += name + " has another configuration, and would change.\n";
+        for (const auto& note : each.at("notes").as_array())
+            out += fmt::format("{}: {}\n", name, text_of(note));
+    }
+    return out;
+}
+
+std::string refusal_lines(const json::value& answer, std::string_view lead) {
+    std::string out;
+    for (const auto& each : list_in(answer, "refusals"))
+        out += fmt::format("{}{} would refuse: {}\n", lead, text_of(each.at("director")),
+                           printable_lines(std::string_view(each.at("text").as_string())));
+    return out;
+}
+
 class Plan : public Command {
 public:
+    [[nodiscard]] std::string draft_path() const override { return file_; }
     void declare(CLI::App& app) override {
-        app.add_option("FILE", file_, "configuration file; default: the file lvsd was started with");
+        app.add_option("FILE", file_, kDraftHelp);
         app.footer("This changes nothing. Exit status: 0 nothing would change, 2 something would change, 1 error.");
     }
     int run(const Context& context) override {
-        const auto answer = ask_patiently(context.source, {"Plan", {absolute(file_)}}, "the plan");
+        const auto call = file_.empty() ? MethodCall{"Plan", {file_}} : apply_call(context.draft, {{"dry_run", true}});
+        const auto answer = ask_patiently(context.source, call, "the plan");
         if (!answer) return report_error(answer.error());
         const auto plan = json::parse(*answer);
         print_warnings(context, plan);
-        const int printed = context.json ? report_json(*answer) : print_paged(readable(plan), context.use_pager);
+        const int printed = context.json
+                                ? report_json(*answer)
+                                : print_paged(dry_run_text(plan) + refusal_lines(plan, "! "), context.use_pager);
         if (printed != 0) return kFailed;
         return plan.at("changes").as_bool() ? 2 : 0;
     }
@@ -93,6 +125,10 @@ private:
 class RolloutCommand : public Command {
 protected:
     void declare_rollout(CLI::App& app) {
+        app.add_flag("--force", force_,
+                     "apply it even if it removes many servers, or the last server or certificate of a service, or "
+                     "replaces a file that was edited on another director, or a member could not balance traffic");
+        declare_dry_run(app, is_dry_run_);
         auto* local = app.add_flag("--local", is_local_, "only on this director");
         app.add_flag("--partial", is_partial_, "go on without members that cannot be reached; they catch up later")
             ->excludes(local);
@@ -100,14 +136,18 @@ protected:
             ->check(is_duration())
             ->check(is_not_zero());
     }
-    [[nodiscard]] Result<std::string> roll_out(const Context& context, MethodCall call,
-                                               CallOptions options = {}) const {
-        const char* user = std::getenv("SUDO_USER");
-        options["scope"] = std::string(is_local_ ? "local" : is_partial_ ? "partial" : "cluster");
-        options["confirm_us"] = microseconds(confirm_);
-        options["user"] = state::to_utf8(user != nullptr ? user : "");
-        call.arguments.emplace_back(std::move(options));
-        return ask_patiently(context.source, std::move(call), "the plans and the new checks");
+    [[nodiscard]] CallOptions options() const {
+        CallOptions out{{"scope", std::string(is_local_     ? "local"
+                                              : is_partial_ ? "partial"
+                                                            : "cluster")},
+                        {"confirm_us", microseconds(confirm_)}};
+        if (force_) out["force"] = true;
+        if (is_dry_run_) out["dry_run"] = true;
+        return out;
+    }
+    [[nodiscard]] int roll_out(const Context& context, MethodCall call) const {
+        const auto answer = ask_patiently(context.source, std::move(call), "the plans and the new checks");
+        return answer && is_dry_run_ ? report_dry_run(context, *answer) : report(context, answer);
     }
     static int report(const Context& context, const Result<std::string>& answer) {
         if (!answer) return report_error(answer.error());
@@ -116,36 +156,33 @@ protected:
         print_warnings(context, whole);
         return context.json ? report_json(*answer) : print(applied_text(whole));
     }
-    [[nodiscard]] bool is_local() const { return is_local_; }
+    [[nodiscard]] bool changes_all() const { return !is_local_ && !is_dry_run_; }
 
 private:
-    bool is_local_ = false, is_partial_ = false;
+    bool is_local_ = false, is_partial_ = false, force_ = false, is_dry_run_ = false;
     std::string confirm_;
 };
 
 class Apply : public RolloutCommand {
 public:
+    [[nodiscard]] std::string draft_path() const override { return file_; }
     void declare(CLI::App& app) override {
-        app.add_option("FILE", file_, "configuration file; default: the file lvsd was started with");
-        app.add_flag("--force", force_,
-                     "apply it even if it removes many servers, or the last server or certificate of a service, or "
-                     "replaces a file that was edited on another director, or a member could not balance traffic");
+        app.add_option("FILE", file_, kDraftHelp);
         declare_rollout(app);
         app.footer(
             "Every member of the cluster plans it, and nothing changes unless all accept. The backups apply it first. "
             "Then lvsd writes the files on all directors. Without other members, or with --local, it writes no file "
-            "unless --confirm is given, and the next reload applies the file lvsd was started with.");
+            "unless --confirm is given, and the next reload applies the file lvsd was started with. Standard input is "
+            "written unless --local is given.");
     }
     int run(const Context& context) override {
-        const auto answer = roll_out(context, {"Apply", {absolute(file_)}}, {{"force", force_}});
-        const int status = report(context, answer);
-        if (status == kDone && !is_local()) warn_of_other_directors(context);
+        const int status = roll_out(context, apply_call(context.draft, options()));
+        if (status == kDone && changes_all()) warn_of_other_directors(context);
         return status;
     }
 
 private:
     std::string file_;
-    bool force_ = false;
 };
 
 struct Reload : RolloutCommand {
@@ -166,10 +203,10 @@ public:
             ->check(CLI::Range(1U, UINT32_MAX).description(""));
         declare_rollout(app);
         app.footer(
-            "This is an apply --force of the former files, and it writes them. Between two configurations that were "
+            "This is an apply of the former files, and it writes them. Between two configurations that were "
             "only this director's, it stays on this director.");
     }
-    int run(const Context& context) override { return report(context, roll_out(context, {"Rollback", {number_}})); }
+    int run(const Context& context) override { return roll_out(context, {"Rollback", {number_, options()}}); }
 
 private:
     std::uint32_t number_ = 0;
@@ -195,9 +232,42 @@ std::string local_time(state::WallTime time) {
     return {text.data(), std::strftime(text.data(), text.size(), "%F %T", ::localtime_r(&seconds, &parts))};
 }
 
+int show_revision(const Context& context, std::uint32_t number) {
+    const auto answer = ask(context.source, {"ReadRevision", {number}});
+    if (!answer) return report_error(answer.error());
+    if (context.json) return report_json(*answer);
+    const auto revision = json::parse(*answer);
+    const auto previous = revision.at("previous").to_number<std::uint32_t>();
+    std::string out;
+    for (const auto& file : revision.at("files").as_array()) {
+        const auto name = file.at("name") == "" ? "lvsd.toml" : text_of(file.at("name"));
+        if (file.at("hidden").as_bool()) out += name + " differs; it may hold a secret\n";
+        const auto before = memory_file(std::string(file.at("old").as_string()));
+        const auto after = memory_file(std::string(file.at("new").as_string()));
+        const auto label = [&name](std::uint32_t of) {
+            return of == 0 ? "/dev/null" : fmt::format("{} (configuration {})", name, of);
+        };
+        const auto diff = run_tool(
+            "diff", {"-ut", "-F", "^\\[", "--label", label(previous), "--label", label(number),
+                     fmt::format("/proc/self/fd/{}", before.get()), fmt::format("/proc/self/fd/{}", after.get())});
+        if (!diff.err.empty() || diff.status < 0) return report_failure("diff has failed: " + diff.err);
+        out += printable_lines(diff.out);
+    }
+    if (out.empty())
+        out = previous == 0 ? "It is empty.\n" : fmt::format("It has the files of configuration {}.\n", previous);
+    return print_paged(out, context.use_pager);
+}
+
 struct History : Command {
-    void declare(CLI::App& app) override { app.footer("The newest is last. lvsctl rollback returns to one."); }
+    std::uint32_t number = 0;
+
+    void declare(CLI::App& app) override {
+        app.add_option("NUMBER", number, "show how this one differs from the one before it")
+            ->check(CLI::Range(1U, UINT32_MAX).description(""));
+        app.footer("The newest is last. lvsctl rollback returns to one.");
+    }
     int run(const Context& context) override {
+        if (number != 0) return show_revision(context, number);
         const auto overview = fetch_overview(context.source, {});
         if (!overview) return report_error(overview.error());
         if (context.json)
@@ -220,11 +290,26 @@ constexpr std::array kApply{
     CommandRow{"apply", "apply a configuration file on all directors", make_command<Apply>},
     CommandRow{"reload", "load the configuration file again, only on this director", make_command<Reload>},
     CommandRow{"confirm", "end the waiting of `apply --confirm`", make_command<Confirm>},
-    CommandRow{"history", "list the last configurations", make_command<History>},
+    CommandRow{"history", "list the last configurations, or show the changes of one", make_command<History>},
     CommandRow{"rollback", "return to a former configuration", make_command<Rollback>},
 };
 
 }  // namespace
+
+void declare_dry_run(CLI::App& app, bool& is_dry_run) {
+    app.add_flag("--dry-run", is_dry_run, "only show the plan; exit with 1 if a director would refuse it");
+}
+
+int report_dry_run(const Context& context, const std::string& answer) {
+    const auto whole = json::parse(answer);
+    report_changed(false);
+    print_warnings(context, whole);
+    const int printed = context.json ? report_json(answer) : print(dry_run_text(whole));
+    auto refusals = refusal_lines(whole, "");
+    if (refusals.empty()) return printed;
+    refusals.pop_back();
+    return report_failure(refusals);
+}
 
 std::span<const CommandRow> apply_commands() {
     return kApply;

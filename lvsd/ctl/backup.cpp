@@ -27,10 +27,12 @@ protected:
         };
         std::array<char, 256> host{};
         (void)::gethostname(host.data(), host.size() - 1);
-        const auto done =
-            run_helper("lvsd-backup", {action, absolute(file_), absolute(config_), absolute(state_dir_),
-                                       context.source.socket, director_.empty() ? host.data() : director_});
+        const auto done = run_helper("lvsd-backup", {action, absolute(file_), absolute(config_), absolute(state_dir_),
+                                                     context.source.socket, director_.empty() ? host.data() : director_,
+                                                     context.source.person.empty() ? "root" : context.source.person,
+                                                     is_dry_run_ ? "dry-run" : "run"});
         if (done.status != 0) return report_failure(done.err.empty() ? "lvsd-backup was killed" : done.err);
+        if (is_dry_run_) return report_dry_run(context, done.out);
         report_changed(true);
         if (context.json) return report_json(done.out);
         const auto summary = boost::json::parse(done.out);
@@ -45,6 +47,7 @@ protected:
     }
 
     std::string file_, config_, state_dir_, director_;
+    bool is_dry_run_ = false;
 };
 
 class BackUp : public ArchiveCommand {
@@ -72,11 +75,12 @@ public:
     void declare(CLI::App& app) override {
         declare_places(app, "as in the archive");
         app.add_flag("--force", force_, "also replace a configuration, a state or other files; copies of them stay");
+        declare_dry_run(app, is_dry_run_);
         app.footer(
             "lvsd must be stopped. If a member of the cluster still runs, `lvsctl cluster join` needs no archive.");
     }
     int run(const Context& context) override {
-        if (fetch_overview(context.source, {}))
+        if (!is_dry_run_ && fetch_overview(context.source, {}))
             return report_failure("lvsd is running; stop it first: systemctl stop lvsd");
         return run_program(context, force_ ? "force-restore" : "restore", "Restored", "Now enable and start lvsd.");
     }

@@ -103,7 +103,28 @@ int wait_until_drained(const Context& context, const std::string& target, bool i
     }
 }
 
-class ServerCommand : public Command {
+// A command to servers with --dry-run, and perhaps with --force.
+class GuardedCommand : public Command {
+protected:
+    void declare_guard(CLI::App& app, bool has_force) {
+        if (has_force)
+            app.add_flag("--force", force_, "even if a service or a route loses its last server or its quorum");
+        declare_dry_run(app, is_dry_run_);
+    }
+    // The last argument of `call` has its options.
+    [[nodiscard]] int send(const Context& context, MethodCall call, const std::string& action) const {
+        auto& options = std::get<CallOptions>(call.arguments.back());
+        if (force_) options["force"] = true;
+        if (!is_dry_run_) return change_servers(context, call, action);
+        options["dry_run"] = true;
+        const auto answer = ask(context.source, call);
+        return answer ? report_dry_run(context, *answer) : report_error(answer.error());
+    }
+
+    bool force_ = false, is_dry_run_ = false;
+};
+
+class ServerCommand : public GuardedCommand {
 public:
     enum class Takes { nothing, reason, timeout, weight };
     ServerCommand(const char* action, Takes takes) : action_(action), takes_(takes) {}
@@ -114,6 +135,7 @@ public:
         if (takes_ == Takes::weight)
             app.add_option("WEIGHT", weight_, "0 to 65535, or `reset` for the configured weight")->required();
         app.add_flag("--local", is_local_, "only on this director");
+        declare_guard(app, takes_ != Takes::nothing);
         if (takes_ == Takes::nothing) return;
         app.footer(
             "The override holds on all members of the cluster, and survives reloads and restarts of lvsd. lvsctl "
@@ -147,7 +169,8 @@ public:
                                   {"reason", reason_},
                                   {"local", is_local_}};
         const MethodCall call{"OverrideServer", {target_, action, options}};
-        const int status = change_servers(context, call, action);
+        const int status = send(context, call, action);
+        if (is_dry_run_) return status;
         if (status == kDone && !is_local_) warn_of_other_directors(context);
         if (status != kDone || !waits_) return status;
         return wait_until_drained(context, target_, is_local_, std::chrono::microseconds(microseconds(timeout_)));
@@ -160,7 +183,7 @@ private:
     bool is_local_ = false, waits_ = false;
 };
 
-class AddServer : public Command {
+class AddServer : public GuardedCommand {
 public:
     void declare(CLI::App& app) override {
         app.add_option("SERVER", target_, "SERVICE/ADDRESS:PORT")->required();
@@ -168,6 +191,7 @@ public:
             ->check(CLI::Range(0, 65535).description(""));
         app.add_option("--route", route_, "in a service with several routes: the one that uses it")
             ->type_name("HOST/PATH");
+        declare_guard(app, false);
         app.footer(
             "It gets the checks of its service. All members of the cluster have it, also after reloads and restarts.");
     }
@@ -175,7 +199,7 @@ public:
         CallOptions options{{"route", route_}};
         if (weight_) options["weight"] = *weight_;
         const MethodCall call{"AddServer", {target_, options}};
-        return change_servers(context, call, "add");
+        return send(context, call, "add");
     }
 
 private:
@@ -183,29 +207,33 @@ private:
     std::optional<std::uint32_t> weight_;
 };
 
-class RemoveServer : public Command {
+class RemoveServer : public GuardedCommand {
 public:
     void declare(CLI::App& app) override {
         app.add_option("SERVER", target_, "SERVICE/ADDRESS:PORT")->required();
+        declare_guard(app, true);
         app.footer("Its connections go on for the `drain_timeout` of its service. Its overrides end.");
     }
-    int run(const Context& context) override { return change_servers(context, {"RemoveServer", {target_}}, "remove"); }
+    int run(const Context& context) override {
+        return send(context, {"RemoveServer", {target_, CallOptions{}}}, "remove");
+    }
 
 private:
     std::string target_;
 };
 
-class Reinstate : public Command {
+class Reinstate : public GuardedCommand {
 public:
     void declare(CLI::App& app) override {
         app.add_option("SERVER", target_, "SERVICE/ADDRESS:PORT; ADDRESS[:PORT] means this server in every service")
             ->required();
+        declare_guard(app, false);
         app.footer("If clients return to it, they do not see the writes that only its successor has.");
     }
     int run(const Context& context) override {
         const std::string action = "reinstate";
-        const int status = change_servers(context, {"OverrideServer", {target_, action, CallOptions{}}}, action);
-        if (status == kDone) warn_of_other_directors(context);
+        const int status = send(context, {"OverrideServer", {target_, action, CallOptions{}}}, action);
+        if (status == kDone && !is_dry_run_) warn_of_other_directors(context);
         return status;
     }
 

@@ -20,6 +20,10 @@ inline constexpr std::uint64_t kLong = 120'000'000;  // microseconds; lvsd needs
 [[nodiscard]] CLI::Validator is_not_zero();                         // on D-Bus a span of 0 means "never"
 [[nodiscard]] std::string text_of(const boost::json::value& text);  // printable
 
+void declare_dry_run(CLI::App& app, bool& is_dry_run);
+// Prints the answer of a dry run. Returns kFailed if a director would refuse the command.
+[[nodiscard]] int report_dry_run(const Context& context, const std::string& answer);
+
 // The state from which --json derives `changed`. Nothing without --json, or if lvsd does not give it.
 [[nodiscard]] std::optional<state::Overview> state_for_json(const Context& context,
                                                             const state::Selection& selection = {});

@@ -4,7 +4,7 @@
 // its table in kTables of main.cpp, and its name in kHelp.
 //
 // A Command declares its options in declare() and does its work in run(). It exists until lvsctl exits. main.cpp adds
-// the options that every command has: --socket, --system, --json, --no-pager.
+// the options that every command has: --socket, --system, --host, --json, --no-pager.
 //
 // Every command exits with kDone, kFailed or kUsage. If a command has other exit statuses, its help and lvsctl(1) list
 // them. A command reports its JSON, its failure and its effect through outcome.hpp.
@@ -29,6 +29,7 @@ struct Context {
     Source source;
     bool json = false;
     bool use_pager = true;
+    model::DraftFiles draft{};  // the files of Command::draft_path()
 };
 
 class Command {
@@ -39,6 +40,8 @@ public:
     virtual ~Command() = default;
     virtual void declare(CLI::App& app) = 0;
     virtual int run(const Context& context) = 0;
+    // A configuration that main.cpp reads on the caller's machine; empty: none.
+    [[nodiscard]] virtual std::string draft_path() const { return {}; }
 };
 
 struct CommandRow {

@@ -5,6 +5,7 @@
 //
 //   main          the command line; tables of commands (command.hpp)
 //   bus, fetch    connect to lvsd (private socket or system bus), call it       block, with a deadline
+//   draft, remote read the FILE of a command; run the command over SSH
 //   terminal      colours, pager
 //   outcome       the JSON, the failure and the effect of the command
 //   effects       whether a command is a change                                 pure
@@ -34,6 +35,7 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/model/draft_file.hpp"
 #include "lvsd/state/state.hpp"
 
 namespace lvs::ctl {
@@ -44,10 +46,12 @@ enum class BusKind : std::uint8_t { socket, system };
 
 struct Source {
     BusKind bus = BusKind::socket;
-    std::string socket;  // path of the private socket
+    std::string socket;    // path of the private socket
+    std::string person{};  // for whom this process acts, as sudo or SSH says; empty: its own user
 };
 
-using CallOptions = std::map<std::string, std::variant<std::string, bool, std::uint32_t, std::uint64_t>>;  // a{sv}
+using CallOptions =
+    std::map<std::string, std::variant<std::string, bool, std::uint32_t, std::uint64_t, model::DraftFiles>>;  // a{sv}
 using Argument = std::variant<std::string, bool, std::uint32_t, CallOptions>;
 struct MethodCall {  // a call of a Manager method that returns a string
     const char* method = "";

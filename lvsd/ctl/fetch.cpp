@@ -21,6 +21,27 @@ std::pair<const char*, std::uint64_t> on_bus(std::uint64_t number) {
     return {"t", number};
 }
 
+// These return as sd-bus does.
+int append_option(sd_bus_message* call, const char* name, const auto& value) {
+    return sd_bus_message_append(call, "{sv}", name, on_bus(value).first, on_bus(value).second);
+}
+int append_option(sd_bus_message* call, const char* name, const model::DraftFiles& files) {
+    int r = sd_bus_message_open_container(call, 'e', "sv");
+    if (r >= 0) r = sd_bus_message_append(call, "s", name);
+    if (r >= 0) r = sd_bus_message_open_container(call, 'v', "a(sayb)");
+    if (r >= 0) r = sd_bus_message_open_container(call, 'a', "(sayb)");
+    for (const auto& file : files) {
+        if (r >= 0) r = sd_bus_message_open_container(call, 'r', "sayb");
+        if (r >= 0) r = sd_bus_message_append(call, "s", file.path.c_str());
+        if (r >= 0) r = sd_bus_message_append_array(call, 'y', file.text.data(), file.text.size());
+        if (r >= 0) r = sd_bus_message_append(call, "b", int{file.is_restricted});
+        if (r >= 0) r = sd_bus_message_close_container(call);
+    }
+    for (int open = 3; r >= 0 && open > 0; --open)
+        r = sd_bus_message_close_container(call);
+    return r;
+}
+
 struct AppendArgument {
     int operator()(const auto& value) const {
         return sd_bus_message_append(call, on_bus(value).first, on_bus(value).second);
@@ -28,10 +49,7 @@ struct AppendArgument {
     int operator()(const CallOptions& options) const {
         int r = sd_bus_message_open_container(call, 'a', "{sv}");
         for (const auto& option : options) {
-            const auto append = [&](const auto& value) {
-                return sd_bus_message_append(call, "{sv}", option.first.c_str(), on_bus(value).first,
-                                             on_bus(value).second);
-            };
+            const auto append = [&](const auto& value) { return append_option(call, option.first.c_str(), value); };
             if (r >= 0) r = std::visit(append, option.second);
         }
         return r < 0 ? r : sd_bus_message_close_container(call);
@@ -46,6 +64,12 @@ std::expected<std::string, CallFailure> ask_at(const Source& source, const Metho
         const auto warden =
             source.bus == BusKind::socket ? call_warden(source.socket, std::chrono::seconds(1)) : std::nullopt;
         return std::unexpected(CallFailure{connection.error(), warden ? warden->sentence : ""});
+    }
+    const std::string_view method = question.method;
+    if (!source.person.empty() && method != "Describe" && method != "Overview") {  // an older lvsd lacks SetUser()
+        const auto named =
+            connection->request("SetUser", [&](sd_bus_message* call) { return AppendArgument{call}(source.person); });
+        if (!named && named.error().error.code == std::errc::timed_out) return std::unexpected(named.error());
     }
     const auto fill = [&question](sd_bus_message* call) {
         int r = 0;

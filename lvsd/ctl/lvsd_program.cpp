@@ -72,6 +72,16 @@ LvsdOutput run_lvsd(std::vector<std::string> arguments) {
     return run_and_wait(find_lvsd(), std::move(arguments));
 }
 
+LvsdOutput run_tool(const std::string& name, std::vector<std::string> arguments) {
+    return run_and_wait(name, std::move(arguments));
+}
+
+Fd memory_file(const std::string& text) {
+    Fd file(::memfd_create("text", 0));
+    if (::pwrite(file.get(), text.data(), text.size(), 0) != static_cast<ssize_t>(text.size())) return Fd();
+    return file;
+}
+
 LvsdOutput run_helper(const std::string& name, std::vector<std::string> arguments) {
     std::error_code error;
     const std::string beside = std::filesystem::read_symlink("/proc/self/exe", error).replace_filename(name);

@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "lvsd/runtime/runtime.hpp"
+
 namespace lvs::ctl {
 
 // Becomes `lvsd ARGUMENTS`. Returns only if lvsd cannot be started: kFailed, after a message.
@@ -20,5 +22,10 @@ struct LvsdOutput {
 [[nodiscard]] LvsdOutput run_lvsd(std::vector<std::string> arguments);
 // The same for a program in the folder of lvsd's helpers.
 [[nodiscard]] LvsdOutput run_helper(const std::string& name, std::vector<std::string> arguments);
+// The same for a program in PATH.
+[[nodiscard]] LvsdOutput run_tool(const std::string& name, std::vector<std::string> arguments);
+
+// A file without a name that child processes inherit. It is invalid after an error.
+[[nodiscard]] Fd memory_file(const std::string& text);
 
 }  // namespace lvs::ctl

@@ -7,7 +7,9 @@
 #include <vector>
 
 #include "lvsd/ctl/command.hpp"
+#include "lvsd/ctl/draft.hpp"
 #include "lvsd/ctl/outcome.hpp"
+#include "lvsd/ctl/remote.hpp"
 
 namespace {
 
@@ -42,6 +44,7 @@ struct Frame {
     ctl::Context context;
     bool system = false;
     bool no_pager = false;
+    std::string host, ssh_person;
     std::map<std::string, CLI::App*> by_name;
     std::vector<std::unique_ptr<ctl::Command>> commands;
     ctl::Command* chosen = nullptr;
@@ -53,6 +56,8 @@ void declare_common(Frame& frame) {
     auto* socket = frame.app.add_option("--socket", frame.context.source.socket, "connect only to this private socket")
                        ->type_name("PATH");
     frame.app.add_flag("--system", frame.system, "connect only to the system bus")->excludes(socket);
+    frame.app.add_option("-H,--host", frame.host, "run the command over SSH on [USER@]HOST[:PORT]")->type_name("HOST");
+    frame.app.add_option(ctl::kSshOption, frame.ssh_person)->group("");
     frame.app.set_version_flag("--version", "lvsctl " LVSD_VERSION);
     frame.app.add_flag("--json", frame.context.json, "print JSON for programs");
     frame.app.add_flag("--no-pager", frame.no_pager, "print long tables without a pager");
@@ -89,11 +94,22 @@ void declare_commands(Frame& frame) {
         }
 }
 
-int run(Frame& frame) {
+int run(Frame& frame, std::span<char*> words) {
     auto& source = frame.context.source;
     source.bus = frame.system ? ctl::BusKind::system : ctl::BusKind::socket;
     if (source.socket.empty()) source.socket = kDefaultSocket;
     frame.context.use_pager = !frame.no_pager;
+    const bool is_by_ssh = !frame.ssh_person.empty();
+    const bool is_for_host = frame.app.count("--host") != 0 && !is_by_ssh;
+    if (is_for_host && frame.host.empty())
+        return ctl::report_failure("--host is empty; expected [USER@]HOST[:PORT]", ctl::kUsage);
+    source.person = state::to_utf8(is_by_ssh ? frame.ssh_person : ctl::person_of_session());
+    if (const auto path = frame.chosen->draft_path(); !path.empty()) {
+        auto draft = is_by_ssh ? ctl::receive_draft() : ctl::read_draft(path);
+        if (!draft) return ctl::report_failure(draft.error().context);
+        frame.context.draft = *std::move(draft);
+    }
+    if (is_for_host) return ctl::run_over_ssh(frame.host, words.subspan(1), frame.context);
     return frame.chosen->run(frame.context);
 }
 
@@ -112,7 +128,7 @@ int report_usage(const Frame& frame, const CLI::ParseError& error) {
 int parse_and_run(Frame& frame, std::span<char*> words) {
     try {
         frame.app.parse(static_cast<int>(words.size()), words.data());
-        return run(frame);
+        return run(frame, words);
     } catch (const CLI::Success& help) {
         return frame.app.exit(help);
     } catch (const CLI::ParseError& error) {

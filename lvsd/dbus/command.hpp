@@ -9,8 +9,10 @@
 #include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/model/draft_file.hpp"
 #include "lvsd/model/words.hpp"
 
 namespace lvs::dbus {
@@ -18,6 +20,15 @@ namespace lvs::dbus {
 using lvs::to_string;
 using model::to_string;
 using model::Word;
+
+struct Caller {
+    std::string user{};  // for events and the history: "alice", "deploy (for alice)"
+    // It is neither root nor in kGroup, so it has only the rights that `may_drain` gives to one of its `names`.
+    bool is_limited = false;
+    std::vector<std::string> names{};  // by the kernel's word: "deploy", and "@web-team" for each group
+};
+
+// With `is_dry_run` a command changes nothing. Its answer has the plan, and the refusal of each director that has one.
 
 // ---- the configuration
 
@@ -33,6 +44,7 @@ struct RolloutOptions {
     Scope scope = Scope::cluster;
     Duration confirm_within{};  // lvsd goes back then, unless it is confirmed; 0: never
     std::string user{};         // for the history
+    bool is_dry_run = false;
 };
 
 struct Plan {
@@ -43,11 +55,16 @@ struct Apply {
     std::string path{};  // empty: lvsd's own file
     bool force = false;  // despite the guard of the plan
     RolloutOptions rollout{};
-    bool is_reload = false;  // its scope is local, but the operator has not asked for that
+    bool is_reload = false;     // its scope is local, but the operator has not asked for that
+    model::DraftFiles draft{};  // in place of the files at `path`; empty: lvsd reads them
 };
 struct Rollback {
     std::uint32_t number = 0;  // in the history; 0: the configuration before this one
     RolloutOptions rollout{};
+    bool force = false;
+};
+struct ReadRevision {
+    std::uint32_t number = 0;  // in the history
 };
 struct Confirm {};
 struct RenewCertificates {
@@ -86,14 +103,17 @@ struct OverrideServer {
     Duration timeout{};     // drain, maintenance: connections left then are cut; 0: never
     Duration expires{};     // the override ends then; 0: never
     bool is_local = false;  // only on this director
+    bool force = false, is_dry_run = false;
 };
 struct AddServer {
     std::string target{};
     std::optional<std::uint32_t> weight{};  // absent: as for a server in the file
     std::string route{};                    // empty: all routes
+    bool is_dry_run = false;
 };
 struct RemoveServer {
     std::string target{};
+    bool force = false, is_dry_run = false;
 };
 struct CountConnections {
     std::string target{};
@@ -137,9 +157,9 @@ struct ClusterRemove {
 };
 struct ClusterRekey {};
 
-using Command = std::variant<Plan, Apply, Rollback, Confirm, OverrideServer, AddServer, RemoveServer, CountConnections,
-                             OverrideRouter, Takeover, Leave, Join, ClusterInit, ClusterJoin, ClusterRemove,
-                             ClusterRekey, RenewCertificates>;
+using Command = std::variant<Plan, Apply, Rollback, ReadRevision, Confirm, OverrideServer, AddServer, RemoveServer,
+                             CountConnections, OverrideRouter, Takeover, Leave, Join, ClusterInit, ClusterJoin,
+                             ClusterRemove, ClusterRekey, RenewCertificates>;
 
 // ---- answers
 
@@ -180,7 +200,7 @@ struct Answer {
 
 // The handler calls `reply` once, at once or later, on the loop's thread.
 using Reply = std::function<void(const Answer&)>;
-using CommandHandler = std::function<void(const Command&, Reply reply)>;
+using CommandHandler = std::function<void(const Command&, const Caller&, Reply reply)>;
 
 // Members of this group may change things, as root may.
 inline constexpr const char* kGroup = "lvsd";

@@ -56,7 +56,7 @@ std::optional<std::size_t> FrameGuard::rest_of_message() const {
     if (!known_order || header_[3] != kProtocolVersion) return std::nullopt;
     const std::uint64_t body = number_at(4);
     const std::uint64_t fields = (std::uint64_t{number_at(12)} + 7) / 8 * 8;  // padded to 8
-    if (kHeader + fields + body > kRequestMax) return std::nullopt;
+    if (kHeader + fields + body > request_max_) return std::nullopt;
     return static_cast<std::size_t>(fields + body);
 }
 

@@ -18,8 +18,11 @@ namespace lvs::dbus {
 
 class FrameGuard {
 public:
-    static constexpr std::size_t kAuthMax = 4096;      // bytes before BEGIN
-    static constexpr std::size_t kRequestMax = 65536;  // bytes of one message
+    static constexpr std::size_t kAuthMax = 4096;         // bytes before BEGIN
+    static constexpr std::size_t kRequestMax = 65536;     // bytes of one message
+    static constexpr std::size_t kDraftMax = 32U << 20U;  // the same, for a client that may apply a configuration
+
+    void allow_drafts() { request_max_ = kDraftMax; }
 
     // Returns how many of `bytes` may go to sd-bus now: at most up to the end of the current message. Returns nothing
     // if the client exceeded a limit or does not speak D-Bus; do not use the guard after that.
@@ -35,6 +38,7 @@ private:
     [[nodiscard]] std::uint32_t number_at(std::size_t offset) const;
 
     enum class Phase : std::uint8_t { auth, header, rest };
+    std::size_t request_max_ = kRequestMax;
     Phase phase_ = Phase::auth;
     std::size_t auth_bytes_ = 0;
     std::string line_;  // the current line of the authentication

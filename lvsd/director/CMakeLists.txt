@@ -7,7 +7,7 @@ lvs_library(lvs_director director.cpp full_nat.cpp handoff.cpp handoff_writer.cp
     addresses/mastership.cpp addresses/neighbors.cpp addresses/router_groups.cpp
     cluster/choices.cpp cluster/cluster_agent.cpp cluster/cluster_requests.cpp cluster/server_orders.cpp
     cluster/primaries.cpp
-    commands/commands.cpp commands/replies.cpp commands/server_commands.cpp
+    commands/commands.cpp commands/replies.cpp commands/server_commands.cpp commands/server_guard.cpp
     config/former_addresses.cpp config/host_monitor.cpp config/host_names.cpp config/running_config.cpp
     health/health_monitor.cpp health/named_checks.cpp health/poller.cpp health/self_check.cpp health/source_checks.cpp
     health/tracker_checks.cpp

@@ -151,6 +151,7 @@ struct ReadConfig {
     cluster::Blob files{};  // a cluster::Bundle in place of the disk; null: none
     // Present: also compare the files with those at lvsd's own path. Texts with these hashes are no edits.
     std::optional<std::vector<std::uint64_t>> known{};
+    model::DraftFiles draft{};  // as in dbus::Apply
 };
 struct WriteFiles {
     cluster::Blob files{};  // a cluster::Bundle for lvsd's own path; null: only the key

@@ -47,6 +47,7 @@ struct Request {  // gets exactly one Reply
     RequestId id{};
     dbus::Command command;
     cluster::InterfaceAddresses addresses{};  // only for dbus::ClusterInit
+    dbus::Caller caller{};
 };
 struct ConfigLoaded {  // answers ReadConfig
     config::Loaded loaded;

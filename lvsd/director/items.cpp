@@ -15,7 +15,7 @@ namespace lvs::protobuf {
 LVS_PROTO_FIELDS(Endpoint, address, port);
 LVS_PROTO_FIELDS(director::ServerRef, service, address, server, host);
 LVS_PROTO_FIELDS(director::ServerOrder, id, target, action, reason, weight, timeout, expires, director, replaces,
-                 former);
+                 former, user);
 LVS_PROTO_FIELDS(director::AddedServer, target, weight, route);
 LVS_PROTO_FIELDS(director::DeposedServer, target, successor);
 LVS_PROTO_FIELDS(proxy::CertificateInfo, names, issuer, begins, expires);

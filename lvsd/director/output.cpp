@@ -7,6 +7,12 @@
 
 namespace lvs::director {
 
+events::Event by_user(events::Event event, const std::string& user) {
+    const auto is_user = [](const auto& detail) { return detail.first == "user"; };
+    if (!user.empty() && std::ranges::none_of(event.details, is_user)) event.details.emplace_back("user", user);
+    return event;
+}
+
 // A server that was down may have missed the gratuitous ARP of a failover, and would send its responses to the backup.
 void Output::emit_changes() {
     if (changes_.empty()) return;

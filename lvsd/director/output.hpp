@@ -12,6 +12,9 @@
 
 namespace lvs::director {
 
+// Names the user who has caused the event, unless it has one or `user` is empty.
+[[nodiscard]] events::Event by_user(events::Event event, const std::string& user);
+
 class Output {
 public:
     explicit Output(const engine::Engine& engine) : engine_(engine) {}

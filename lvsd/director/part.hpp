@@ -61,6 +61,7 @@ struct Call {  // the circumstances of a command
     RequestId id;
     const Observed& observed;
     const cluster::InterfaceAddresses& addresses;  // as in Request
+    const dbus::Caller& caller;
 };
 
 inline constexpr Duration kStoreTimeout = std::chrono::seconds(3);  // then lvsd goes on without the state directory

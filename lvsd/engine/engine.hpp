@@ -75,7 +75,7 @@
 // Files: engine.cpp (verdicts, roles, queries), reload.cpp (a new configuration), leaving.cpp (servers and services
 // that it no longer has), preview.cpp, plan.cpp and notice.cpp (the changes that a reload would make), via.cpp (via
 // entries), server_selector.cpp (chooses the servers of one service), drain_and_slow_start.cpp (drains, slow start,
-// timers), overrides.cpp (overrides by the operator), ejection.cpp (failed connections), convert.cpp (IPVS keys and
+// timers), overrides.cpp and override_plan.cpp (overrides), ejection.cpp (failed connections), convert.cpp (IPVS keys and
 // settings), choice.cpp (`select = "one"`), pools.cpp (quorum and tiers of pools), findings.cpp (roles, sessions).
 //
 // Owner: the director.
@@ -390,6 +390,8 @@ public:
     void configure(Time now, model::Config config, Changes& out);
     // The changes that configure() would make to the desired table.
     [[nodiscard]] Preview preview(Time now, const model::Config& config, const std::vector<Trial>& trials = {}) const;
+    // A configured service as it would be if these servers had these overrides. It ignores other services.
+    [[nodiscard]] ServiceStatus preview_overrides(Time now, const std::string& name, const OverrideMap& wanted) const;
     // The kernel's table before this process changed it. Call this before the first configure(), or never.
     void kernel_seen(const ipvs::Table& table);
     // The state of the former lvsd. Call this before the first configure(), or never. Entries of `owned` that the

@@ -123,6 +123,18 @@ void plan_addresses(Plan& out, const Engine& engine, const model::Config& next,
                  });
 }
 
+// A small site stays within kFreeRemovals even if all of it goes. In a rollback the operator does not see the file.
+void guard_removals(Plan& plan, const model::Config& before, const model::Config& next, bool is_rollback) {
+    const auto is_blank = [](const model::Config& each) { return each.routers.empty() && each.services.empty(); };
+    if (is_blank(next) && !is_blank(before))
+        plan.unserved.emplace_back("no virtual router and no virtual service would be left");
+    if (!is_rollback) return;
+    if (next.services.empty() && !before.services.empty())
+        plan.unserved.emplace_back("no virtual service would be left");
+    for (const auto& loss : plan.addresses_removed)
+        plan.unserved.push_back(fmt::format("the virtual address {} would go", to_string(loss.address)));
+}
+
 std::string reason_to_force(std::uint8_t percent, const Plan& plan) {
     if (percent >= 100) return {};
     if (exceeds_removal_limit(percent, plan.removed, plan.before))
@@ -187,6 +199,7 @@ Plan make_plan(Time now, const Engine& engine, const model::Config& next, const 
                 if (!service.certificates.empty() && !service.acme && std::ranges::binary_search(out.uncertified, host))
                     out.unserved.push_back(fmt::format("{} of {} would have no certificate", host, service.name));
     if (facts.is_stock) guard_direct_routing(out, facts.kernel);
+    guard_removals(out, before, next, facts.is_rollback);
     out.guard = reason_to_force(before.global.max_removed_percent, out);
     return out;
 }
@@ -244,7 +257,8 @@ std::vector<std::string> lines(const Plan& plan) {
         out.push_back("! " + line);
     for (const auto& name : plan.uncertified)
         out.push_back("- certificate for " + name);
-    if (plan.needs_force()) out.push_back(fmt::format("! {}: `lvsctl apply` needs --force", plan.guard));
+    if (plan.needs_force() && plan.advises_force)
+        out.push_back(fmt::format("! {}: `lvsctl apply` needs --force", plan.guard));
     return out;
 }
 

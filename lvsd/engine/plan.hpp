@@ -53,6 +53,7 @@ struct Plan {
     bool depends_on_trials = false;     // a working service or route has only servers with new checks afterwards
     std::vector<std::string> unserved;  // sentences: a working service or route loses its last server or TLS
     std::string guard;                  // why the reload has to be forced; empty: it need not be
+    bool advises_force = true;          // lines() ends with the guard
     std::string notice;                 // a sentence: what clients would notice
     bool is_noticed = false;            // clients would or may notice something
     [[nodiscard]] bool needs_force() const { return !guard.empty(); }
@@ -72,12 +73,21 @@ struct PlanFacts {
     std::span<const KindSpec> kinds{};       // the defaults of the checks
     bool is_stock = false;                   // the kernel's own IPVS module is loaded
     Audience reader = Audience::everybody;   // the plan hides the values that it may not see
+    bool is_rollback = false;
 };
 // `next` has addresses in place of host names.
 [[nodiscard]] Plan make_plan(Time now, const Engine& engine, const model::Config& next, const PlanFacts& facts);
 // A step of make_plan(): fills in the notice, and the members about checks and unserved services.
 void add_notice(Plan& plan, const Engine& engine, const model::Config& next, const Preview& preview,
                 const std::vector<Trial>& trials);
+
+struct OverridePlan {
+    std::vector<std::string> lines{};  // "~ server 10.0.0.1:80 of web: up -> draining"
+    std::string guard{};               // as in Plan
+};
+// Adds one service to `plan`. `after` comes from Engine::preview_overrides(). It has to be forced if the service or a
+// route loses its last server or its quorum.
+void plan_overrides(OverridePlan& plan, const ServiceStatus& before, const ServiceStatus& after);
 
 // Whether a reload that removes `removed` of `before` servers has to be forced.
 inline constexpr std::size_t kFreeRemovals = 3;  // removing up to this many never needs force

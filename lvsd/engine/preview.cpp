@@ -98,4 +98,16 @@ Preview Engine::preview(Time now, const model::Config& next, const std::vector<T
     return out;
 }
 
+ServiceStatus Engine::preview_overrides(Time now, const std::string& name, const OverrideMap& wanted) const {
+    auto copy = *impl_->by_name.at(name);
+    for (const auto& [address, index] : copy.index)
+        if (const auto found = wanted.find({name, address}); found != wanted.end())
+            take_overrides(now, copy.status.servers[index], copy.servers[index], found->second);
+    ipvs::Table table;
+    std::set<ipvs::ServiceKey> dirty;
+    Changes changes;
+    ServerSelector(impl_->slots, table, &dirty).update_all(now, copy, changes);
+    return std::move(copy.status);
+}
+
 }  // namespace lvs::engine

@@ -344,6 +344,15 @@ constexpr std::array kService{
                     "removed servers get no new connections. With \"0s\" lvsd removes them at once. With "
                     "`sticky_cookie`, a drain without a timeout ends when the server has had no request for this time.",
              .example = R"("10m")"})),
+    KeyRow(used_on(Planes::any), Audience::everybody, Impact::none,
+           brief(member<&VirtualService::may_drain>(
+               {.key = "may_drain",
+                .min = 1,
+                .max = 64,
+                .doc = "Local users who may run `lvsctl drain` and `undrain` for the servers of this service, without "
+                       "being in the group lvsd. A name after `@` is a group. They cannot use `--force` or `--local`, "
+                       "and cannot end `disable` or `maintenance`.",
+                .example = R"(["deploy", "@web-team"])"}))),
     KeyRow(used_on(Planes::any), Audience::everybody, Impact::computed,
            member<&VirtualService::require>({.key = "require",
                                              .doc = "For servers with several checks: with `all` a server is up while "

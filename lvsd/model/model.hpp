@@ -159,6 +159,7 @@ struct VirtualService {
     std::uint8_t panic_threshold = 0;                  // percent: with fewer healthy servers all are used; 0 = never
     Duration slow_start{};                             // a server that comes back gets its weight over this time
     Duration drain_timeout = std::chrono::minutes(1);  // for servers that a reload removes; 0 = at once
+    std::vector<std::string> may_drain;                // names of users, and of groups after "@"
     std::vector<std::string> certificates;             // files, as patterns; not empty: TLS ends in lvsd-proxy
     bool acme = false;                                 // the hosts of its routes get certificates by ACME
     TlsSettings tls;                                   // with `certificates` or `acme`

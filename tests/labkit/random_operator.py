@@ -250,7 +250,7 @@ class Operator:
             return self.enable(slot, number)
         service.taken_out.add(number)
         self.excuse(lambda *key: action == "disable" and key == (slot, number))
-        self.command(action, slot, number)
+        self.command(f"{action} --force", slot, number)
 
     def restart(self) -> None:
         unit = self.random.choice(self.units)

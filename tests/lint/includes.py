@@ -37,7 +37,7 @@ MAY_INCLUDE = {
     "engine": {"config", "ipvs"},
     "metrics": {"state"},
     "dbus": {"state"},
-    "ctl": {"ipvs", "proxy", "state"},
+    "ctl": {"config", "ipvs", "proxy", "state"},
     "announce": {"engine", "ipvs", "peers", "proxy", "state"},
     "preflight": {"config", "firewall", "ipvs", "vrrp"},
     "firewall": {"ipvs"},

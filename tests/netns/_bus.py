@@ -77,10 +77,10 @@ class Bus:
 class Demo:
     """tests/tools/dbus_demo: a made-up state that can be changed."""
 
-    def __init__(self, directory: Path, bus: Bus, *arguments: str):
+    def __init__(self, directory: Path, bus: Bus, *arguments: str, prefix=()):
         self.socket = directory / "lvsd.sock"
         self.environment = dict(os.environ, DBUS_SYSTEM_BUS_ADDRESS=bus.address, NO_COLOR="")
-        self.process = subprocess.Popen([program("dbus_demo"), "--bus", "--socket", str(self.socket), *arguments],
+        self.process = subprocess.Popen([*prefix, program("dbus_demo"), "--bus", "--socket", str(self.socket), *arguments],
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                                         env=self.environment)
         os.set_blocking(self.process.stdout.fileno(), False)

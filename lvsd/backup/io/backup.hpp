@@ -54,12 +54,15 @@ struct Request {
     std::string config, state_dir;  // absolute; empty: the default for a backup, and as in the archive for a restore
     std::string socket, director;   // as this machine's lvsd has them
     bool force = false;
+    bool is_dry_run = false;
+    std::string user{};
 };
 struct Summary {
     std::string director{};
     std::int64_t taken_us = 0;  // since 1970
     std::vector<std::string> files{};
-    std::vector<std::string> notes{};  // sentences
+    std::vector<std::string> notes{};              // sentences
+    std::vector<std::string> lines{}, refusals{};  // only in a dry run: the plan, and why the restore would fail
 };
 
 // collect.cpp

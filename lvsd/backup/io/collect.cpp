@@ -154,7 +154,7 @@ Result<void> add_files(const config::Loaded& loaded, Entries& out, Summary& summ
 std::string manifest_of(const Request& request, const Summary& summary) {
     boost::json::array files;
     for (const auto& path : summary.files)
-        files.push_back(boost::json::object{{"path", path}, {"restricted", cluster::is_restricted(path)}});
+        files.push_back(boost::json::object{{"path", path}, {"restricted", config::is_restricted(path)}});
     return serialize(boost::json::object{{"format", kFormat},
                                          {"version", LVSD_VERSION},
                                          {"director", summary.director},

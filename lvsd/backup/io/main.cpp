@@ -2,7 +2,7 @@
 //
 // lvsctl starts this program (backup.hpp). It prints the Summary as JSON, or an error on standard error.
 //
-//   lvsd-backup backup|restore|force-restore ARCHIVE CONFIG STATE_DIR SOCKET DIRECTOR
+//   lvsd-backup backup|restore|force-restore ARCHIVE CONFIG STATE_DIR SOCKET DIRECTOR USER run|dry-run
 #include <fmt/core.h>
 
 #include <boost/json.hpp>
@@ -27,20 +27,28 @@ lvs::Result<lvs::backup::Summary> run_action(const std::string& action, lvs::bac
 }  // namespace
 
 int main(int argc, char** argv) {
-    const std::string action = argc == 7 && argv[2][0] == '/' ? argv[1] : "";
+    const std::string action = argc == 9 && argv[2][0] == '/' ? argv[1] : "";
     if (action != "backup" && action != "restore" && action != "force-restore") {
         fmt::print(stderr, "lvsd-backup is started by lvsctl, see lvsctl(1)\n");
         return 2;
     }
-    const auto done = run_action(action, {argv[2], argv[3], argv[4], argv[5], argv[6], action == "force-restore"});
+    const auto done = run_action(action, {argv[2], argv[3], argv[4], argv[5], argv[6], action == "force-restore",
+                                          std::string(argv[8]) == "dry-run", argv[7]});
     if (!done) {
         fmt::print(stderr, "{}\n", to_string(done.error()));
         return 1;
     }
-    const boost::json::object out{{"director", done->director},
-                                  {"taken_us", done->taken_us},
-                                  {"files", boost::json::array(done->files.begin(), done->files.end())},
-                                  {"notes", boost::json::array(done->notes.begin(), done->notes.end())}};
+    boost::json::object out{{"director", done->director},
+                            {"taken_us", done->taken_us},
+                            {"files", boost::json::array(done->files.begin(), done->files.end())},
+                            {"notes", boost::json::array(done->notes.begin(), done->notes.end())}};
+    if (std::string(argv[8]) == "dry-run") {
+        out.insert({{"dry_run", true}, {"changes", !done->lines.empty()}, {"notice", ""}});
+        out["lines"] = boost::json::array(done->lines.begin(), done->lines.end());
+        auto& refusals = out["refusals"].emplace_array();
+        for (const auto& text : done->refusals)
+            refusals.push_back({{"director", argv[6]}, {"text", text}});
+    }
     fmt::print("{}\n", serialize(out));
     return 0;
 }

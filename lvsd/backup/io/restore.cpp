@@ -20,11 +20,14 @@
 namespace lvs::backup {
 namespace {
 
+constexpr const char* kStillRunning = "lvsd or its warden is running; stop it first: systemctl stop lvsd";
+
 struct Plan {
     std::string config{}, state_dir{};
     std::map<std::string, std::optional<Entry>> files{};  // by path; absent: it must go
     std::set<std::string> secrets{};
     Summary summary{};
+    model::Config restored{};
 };
 
 // ---- the archive ------------------------------------------------------------------------------------------
@@ -70,6 +73,7 @@ Result<void> plan_files(const boost::json::value& manifest, Entries& rest, Plan&
         config::load(std::string(manifest.at("config").as_string()), checkers::kinds(), plan.summary.director, &texts);
     if (!loaded.config)
         return refusal("this lvsd refuses its configuration: " + config::to_string(loaded.diagnostics.front()));
+    plan.restored = *loaded.config;
     const auto matching = [&texts](const std::string& pattern) {
         std::vector<std::string> out;
         for (const auto& [path, text] : texts)
@@ -150,7 +154,7 @@ Result<config::Texts> compare_with_disk(Plan& plan, const Request& request) {
 }
 
 // The copies come first, then the mark that stops lvsd, then the files.
-Result<void> stage(Plan& plan, const config::Texts& former, StagedFiles& staged) {
+Result<void> stage(Plan& plan, const config::Texts& former, const std::string& user, StagedFiles& staged) {
     auto done = staged.make_folder(plan.state_dir + "/cluster", 0700);
     const auto copies = fmt::format("{}/before-restore-{}", plan.state_dir, wall_clock_ns() / 1000);
     if (done && !former.empty()) {
@@ -159,10 +163,40 @@ Result<void> stage(Plan& plan, const config::Texts& former, StagedFiles& staged)
     }
     for (const auto& [path, text] : former)
         if (done) done = staged.add(copies + std::filesystem::path(path).lexically_normal().string(), {text});
-    if (done) done = staged.add(cluster::restore_mark(plan.state_dir), {});
+    if (done) done = staged.add(cluster::restore_mark(plan.state_dir), {user});
     for (const auto& [path, next] : plan.files)
         if (done && next) done = staged.add(path, *next, plan.secrets.contains(path));
     return done;
+}
+
+// Locks the state directory unless it is.
+bool is_in_use(const Fd& state_dir, const Request& request) {
+    const bool is_locked = ::flock(state_dir.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    return is_locked || call_warden(request.socket, std::chrono::seconds(1));
+}
+
+Result<Summary> dry_run(Plan plan, Request request) {
+    auto out = plan.summary;
+    if (is_in_use(open_without_waiting(plan.state_dir), request)) out.refusals.emplace_back(kStillRunning);
+    auto guarded = plan;
+    if (const auto allowed = compare_with_disk(guarded, request); !allowed)
+        out.refusals.push_back(to_string(allowed.error()));
+    request.force = true;
+    const auto former = compare_with_disk(plan, request);
+    if (!former) return std::unexpected(former.error());
+    const auto present = config::load(plan.config, checkers::kinds(), plan.summary.director).config;
+    if (const auto changes = config::diff(present.value_or(model::Config()), plan.restored); !changes.empty())
+        out.lines.push_back("~ " + config::to_string(changes));
+    bool changes_state = false;
+    for (const auto& [path, next] : plan.files) {
+        if (!next && !former->contains(path)) continue;
+        if (path.starts_with(plan.state_dir + "/cluster/") || path == plan.state_dir + "/handoff")
+            changes_state = true;
+        else
+            out.lines.push_back(fmt::format("{} file {}", !next ? '-' : former->contains(path) ? '~' : '+', path));
+    }
+    if (changes_state) out.lines.push_back("~ overrides, history and members in " + plan.state_dir);
+    return out;
 }
 
 Result<Summary> carry_out(Plan plan, const Entries& entries, const Request& request) {
@@ -170,19 +204,17 @@ Result<Summary> carry_out(Plan plan, const Entries& entries, const Request& requ
     if (const auto made = staged.make_folder(plan.state_dir, 0750); !made) return std::unexpected(made.error());
     const auto lock = open_without_waiting(plan.state_dir);
     if (!lock) return fail_errno(errno, "run this as root; cannot open " + plan.state_dir);
-    const bool is_locked = ::flock(lock.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-    if (is_locked || call_warden(request.socket, std::chrono::seconds(1)))
-        return refusal("lvsd or its warden is running; stop it first: systemctl stop lvsd");
+    if (is_in_use(lock, request)) return refusal(kStillRunning);
     const auto former = compare_with_disk(plan, request);
     if (!former) return std::unexpected(former.error());
-    auto done = stage(plan, *former, staged);
+    auto done = stage(plan, *former, request.user, staged);
     if (done) done = staged.commit();
     if (!done) return std::unexpected(done.error());
     for (const auto& [path, next] : plan.files)
         if (!next && std::filesystem::remove(path)) sync_directory_of(path);
     cluster::remove_journal(plan.state_dir);
     std::filesystem::remove(request.socket + ".handoff");  // the spare copy would win over the restored one
-    std::filesystem::remove(cluster::restore_mark(plan.state_dir));
+    std::filesystem::rename(cluster::restore_mark(plan.state_dir), cluster::restore_record(plan.state_dir));
     sync_directory_of(cluster::restore_mark(plan.state_dir));
     std::ranges::copy(staged.notes(), std::back_inserter(plan.summary.notes));
     return plan.summary;
@@ -209,6 +241,7 @@ Result<Summary> restore(const Request& request) {
         return unusable("its manifest or a name in it is damaged");
     }
     if (!plan) return unusable(to_string(plan.error()));
+    if (request.is_dry_run) return dry_run(*std::move(plan), request);
     return carry_out(*std::move(plan), *entries, request);
 }
 

@@ -72,7 +72,7 @@ Result<void> StagedFiles::add(const std::string& path, const Entry& entry, bool 
         rest.remove_prefix(static_cast<std::size_t>(size));
     }
     auto mode = set_owner(file.get(), path, entry);
-    if (is_secret && (mode & S_IROTH) != 0 && !cluster::is_restricted(folder)) mode &= 0700U;
+    if (is_secret && (mode & S_IROTH) != 0 && !config::is_restricted(folder)) mode &= 0700U;
     if (::fchmod(file.get(), mode) != 0 || ::fsync(file.get()) != 0) return fail_errno(errno, "cannot write " + path);
     return {};
 }

@@ -78,7 +78,7 @@ public:
         if (auto written = write_file_atomically(hidden, change.next != nullptr ? change.next->text : "", 0600);
             !written)
             return fail_errno(written.error().code.value(), "write " + change.path);
-        if (change.next == nullptr || (is_secret && !is_restricted(place))) return {};
+        if (change.next == nullptr || (is_secret && !config::is_restricted(place))) return {};
         auto model = permissions_of(place);
         if (!model && !change.next->is_private) model = permissions_of(main);
         if (model) copy_permissions(*model, hidden, change.next->text);
@@ -184,7 +184,7 @@ config::Texts texts_of(const Bundle& bundle, const std::string& main) {
 std::vector<std::uint64_t> restricted_texts(const config::Sources& sources) {
     std::vector<std::uint64_t> out;
     for (const auto& file : sources.files)
-        if (is_restricted(file.path)) out.push_back(hash_of(file.text));
+        if (config::is_restricted(file.path)) out.push_back(hash_of(file.text));
     return out;
 }
 

@@ -72,17 +72,6 @@ mode_t without_group_rights(mode_t mode) {
     return mode & (0707U | as_others);
 }
 
-bool is_restricted(const std::string& path) {
-    namespace fs = std::filesystem;
-    std::error_code error;
-    for (auto part = fs::canonical(path, error); part.has_relative_path(); part = part.parent_path()) {
-        const auto status = fs::status(part, error);
-        const auto needed = fs::is_directory(status) ? fs::perms::others_exec : fs::perms::others_read;
-        if ((status.permissions() & needed) == fs::perms::none) return true;
-    }
-    return false;
-}
-
 void copy_permissions(const Permissions& model, const std::string& path, std::string_view text) {
     const Fd file(::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
     const bool has_group = ::fchown(file.get(), static_cast<uid_t>(-1), model.group) == 0;

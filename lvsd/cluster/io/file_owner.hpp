@@ -22,9 +22,6 @@ struct Permissions {
 // The mode for a copy that cannot get the group or the ACL. It gives the group no more than everybody has.
 [[nodiscard]] mode_t without_group_rights(mode_t mode);
 
-// The file exists, and its mode or that of a folder above it denies other users.
-[[nodiscard]] bool is_restricted(const std::string& path);
-
 // `path` is a private file of this process with the content `text`. It needs CAP_CHOWN, or CAP_SETUID and CAP_SETGID.
 // Without these the file stays with this user, and no other group gets the rights of the model's group.
 void copy_permissions(const Permissions& model, const std::string& path, std::string_view text);

@@ -52,6 +52,10 @@ std::string restore_mark(const std::string& state_dir) {
     return state_dir + "/unfinished-restore";
 }
 
+std::string restore_record(const std::string& state_dir) {
+    return state_dir + "/restored-by";
+}
+
 bool has_unfinished_restore(const std::string& state_dir) {
     return read_file(restore_mark(state_dir)).has_value();
 }

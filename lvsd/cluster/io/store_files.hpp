@@ -17,6 +17,8 @@ inline constexpr std::array kIndexes{"index", "index.copy"};
 // This file exists while `lvsctl restore` has replaced only some of the files. lvsd does not start then.
 [[nodiscard]] std::string restore_mark(const std::string& state_dir);
 [[nodiscard]] bool has_unfinished_restore(const std::string& state_dir);
+// The mark has the user. A finished restore gives it this name, and the next lvsd makes an event of it.
+[[nodiscard]] std::string restore_record(const std::string& state_dir);
 
 struct StoreRead {
     Store store{};                    // all that is intact; empty if there is none

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <filesystem>
 #include <fstream>
 #include <system_error>
 
@@ -67,6 +68,17 @@ std::vector<std::string> texts_matching(const std::string& pattern, const Texts&
     for (const auto& [path, text] : texts)
         if (::fnmatch(pattern.c_str(), path.c_str(), FNM_PATHNAME | FNM_PERIOD) == 0) out.push_back(path);
     return out;
+}
+
+bool is_restricted(const std::string& path) {
+    namespace fs = std::filesystem;
+    std::error_code error;
+    for (auto part = fs::canonical(path, error); part.has_relative_path(); part = part.parent_path()) {
+        const auto status = fs::status(part, error);
+        const auto needed = fs::is_directory(status) ? fs::perms::others_exec : fs::perms::others_read;
+        if ((status.permissions() & needed) == fs::perms::none) return true;
+    }
+    return false;
 }
 
 bool is_current(const Sources& sources) {

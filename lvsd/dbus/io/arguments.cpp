@@ -51,6 +51,26 @@ void Arguments::read_options(const std::vector<Option>& known) {
     }
 }
 
+void Arguments::read_files(model::DraftFiles& out) {
+    if (sd_bus_message_enter_container(call_, 'v', "a(sayb)") <= 0)
+        return refuse("the option files has a wrong type; expected a(sayb)");
+    check(sd_bus_message_enter_container(call_, 'a', "(sayb)"));
+    while (!error_ && check(sd_bus_message_enter_container(call_, 'r', "sayb"))) {
+        auto& file = out.emplace_back();
+        file.path = text();
+        const void* bytes = nullptr;
+        std::size_t size = 0;
+        if (check(sd_bus_message_read_array(call_, 'y', &bytes, &size)) && size != 0)
+            file.text.assign(static_cast<const char*>(bytes), size);
+        int is_restricted = 0;
+        check(sd_bus_message_read(call_, "b", &is_restricted));
+        file.is_restricted = is_restricted != 0;
+        check(sd_bus_message_exit_container(call_));
+    }
+    check(sd_bus_message_exit_container(call_));
+    check(sd_bus_message_exit_container(call_));
+}
+
 void Arguments::read_value(const Option& option) {
     const auto read = [&](const char* type, auto value) {
         if (sd_bus_message_read(call_, "v", type, &value) <= 0)
@@ -60,6 +80,7 @@ void Arguments::read_value(const Option& option) {
     if (const auto* flag = std::get_if<bool*>(&option.value)) **flag = read("b", 0) != 0;
     if (const auto* string = std::get_if<std::string*>(&option.value)) **string = bounded(read("s", ""));
     if (const auto* count = std::get_if<std::optional<std::uint32_t>*>(&option.value)) **count = read("u", 0U);
+    if (const auto* files = std::get_if<model::DraftFiles*>(&option.value)) read_files(**files);
     if (const auto* span = std::get_if<Duration*>(&option.value)) {
         constexpr std::uint64_t kLongest = 50ULL * 365 * 86'400 * 1'000'000;  // its end must fit into a Time
         const auto us = read("t", std::uint64_t{0});

@@ -17,8 +17,8 @@ class Arguments {
 public:
     struct Option {
         std::string_view name;
-        // The D-Bus types are b, s, t (microseconds) and u. The value stays as it is if the caller omits the option.
-        std::variant<bool*, std::string*, Duration*, std::optional<std::uint32_t>*> value;
+        // The D-Bus types are b, s, t (microseconds), u and a(sayb). The value stays as it is if the caller omits the option.
+        std::variant<bool*, std::string*, Duration*, std::optional<std::uint32_t>*, model::DraftFiles*> value;
     };
 
     explicit Arguments(sd_bus_message* call) : call_(call) {}
@@ -44,6 +44,7 @@ public:
 private:
     [[nodiscard]] std::string bounded(std::string_view value);
     void read_value(const Option& option);
+    void read_files(model::DraftFiles& out);
     bool check(int result);  // the result of sd-bus; true: it has read something
 
     sd_bus_message* call_;

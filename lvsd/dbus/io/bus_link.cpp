@@ -20,6 +20,7 @@ void BusLink::stop() {
     alive_.reset();
     retry_.cancel();
     published_.polkit.forget();
+    published_.accounts->on_bus_lost();
     if (link_) link_->stop();
     link_.reset();
     has_name_ = false;
@@ -54,6 +55,7 @@ void BusLink::on_lost(const std::string& why) {
     link_.reset();
     has_name_ = false;
     published_.polkit.on_bus_lost();
+    published_.accounts->on_bus_lost();
     if (!complained_)
         log(Level::warning, ev::bus_lost, "no system bus, retrying",
             {{"reason", why}, {"next", to_string(retry_delay_)}});

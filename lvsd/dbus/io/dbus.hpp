@@ -11,6 +11,7 @@
 //   outbox         signals a receiver has not been sent yet, merged                   pure
 //   frame_guard    limits the messages of a private socket's client                   pure
 //   link           one sd_bus on the loop, with its outbox
+//   accounts       finds out who a sender is
 //   polkit         asks whether a sender may change something
 //   interface_xml  introspection as files
 //   link_events    the event stream on a link: the signal Event, ReadEvents()

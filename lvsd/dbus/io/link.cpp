@@ -16,6 +16,11 @@ constexpr int kTurn = 64;              // messages per turn of the loop, so that
 constexpr std::size_t kChunk = 16384;  // bytes read from a client at once
 constexpr auto kNoTimeout = UINT64_MAX;
 
+std::string sender_of(sd_bus_message* call) {
+    const char* sender = sd_bus_message_get_sender(call);
+    return sender != nullptr ? sender : "";
+}
+
 }  // namespace
 
 Link::Link(asio::io_context& loop, Published& published, Role role, BusPtr bus, Fd socket, Fd feed, Closed on_closed)
@@ -50,6 +55,24 @@ void Link::stop() {
     socket_.close(ignored);
     deferred_.clear();
     bus_.reset();
+}
+
+void Link::set_client(const Credentials& client) {
+    client_ = client;
+    if (client.is_admin()) guard_.allow_drafts();
+}
+
+void Link::set_claim(sd_bus_message* call, std::string person) {
+    const auto sender = sender_of(call);
+    std::erase_if(claims_, [&sender](const auto& each) { return each.first == sender; });
+    if (claims_.size() == kClaimsMax) claims_.pop_front();
+    claims_.emplace_back(sender, std::move(person));
+}
+
+std::string Link::claim(sd_bus_message* call) const {
+    for (const auto& [sender, person] : claims_)
+        if (sender == sender_of(call)) return person;
+    return {};
 }
 
 bool Link::subscribe() {

@@ -17,6 +17,7 @@
 
 #include "lvsd/dbus/command.hpp"
 #include "lvsd/dbus/frame_guard.hpp"
+#include "lvsd/dbus/io/accounts.hpp"
 #include "lvsd/dbus/io/objects.hpp"
 #include "lvsd/dbus/io/outbox.hpp"
 #include "lvsd/dbus/io/polkit.hpp"
@@ -39,12 +40,7 @@ struct Published {
     CommandHandler on_command;
     std::function<void(bool)> before_answer;  // runs before a call is answered, to update `objects`
     Polkit polkit;
-};
-
-struct Credentials {  // a client of the private socket, as it was when it connected
-    pid_t process = 0;
-    uid_t user = 0;
-    bool is_in_group = false;  // kGroup
+    std::unique_ptr<Accounts> accounts;  // never null
 };
 
 class Link : public std::enable_shared_from_this<Link> {
@@ -54,6 +50,7 @@ public:
         client,  // a client of the private socket; lvsd enforces the limits
     };
     static constexpr std::size_t kSubscribersMax = 16;
+    static constexpr std::size_t kClaimsMax = 256;
     static constexpr std::uint64_t kQueueMax = 64;        // bus: unsent messages before signals wait
     static constexpr std::chrono::seconds kStallMax{10};  // client: closed if it reads nothing for this time
 
@@ -76,7 +73,10 @@ public:
     [[nodiscard]] const Objects& objects() const { return *published_.objects; }
     [[nodiscard]] const Published& published() const { return published_; }
     [[nodiscard]] Role role() const { return role_; }
-    void set_client(const Credentials& client) { client_ = client; }
+    void set_client(const Credentials& client);
+    // The person for whom the sender of `call` says that it acts; empty: none. The bus has room for kClaimsMax senders.
+    void set_claim(sd_bus_message* call, std::string person);
+    [[nodiscard]] std::string claim(sd_bus_message* call) const;
     [[nodiscard]] const std::optional<Credentials>& client() const { return client_; }  // absent: the bus
     [[nodiscard]] Polkit& polkit() { return published_.polkit; }
     [[nodiscard]] bool subscribe();  // false: too many already
@@ -119,7 +119,8 @@ private:
     std::uint64_t sent_event_ = 0;     // the last one sent; the rest waits in the stream until the receiver reads
     bool subscribed_ = false;
     std::optional<Credentials> client_;
-    bool reading_ = false;  // a wait is pending
+    std::list<std::pair<std::string, std::string>> claims_;  // sender and person; the oldest first
+    bool reading_ = false;                                   // a wait is pending
     bool writing_ = false;
     bool stall_armed_ = false;
     bool closed_ = false;

@@ -6,6 +6,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "lvsd/dbus/io/arguments.hpp"
 #include "lvsd/dbus/io/link.hpp"
 #include "lvsd/dbus/io/properties.hpp"
@@ -38,7 +40,11 @@ bool is_for_everybody(const Command& command) {
 struct Permission {
     using Request = Polkit::Request;
     Request operator()(const Plan& c) const { return {kMayApply, "plan", c.path, !c.path.empty()}; }
-    Request operator()(const Apply& c) const { return {kMayApply, "apply", c.path}; }
+    // The path of a draft is only the caller's word, so no rule may rely on it.
+    Request operator()(const Apply& c) const {
+        return {kMayApply, c.rollout.is_dry_run ? "plan" : "apply", c.draft.empty() ? c.path : model::kStandardInput};
+    }
+    Request operator()(const ReadRevision& c) const { return {kMayApply, "history", std::to_string(c.number)}; }
     Request operator()(const Rollback& c) const { return {kMayApply, "rollback", std::to_string(c.number)}; }
     Request operator()(const Confirm&) const { return {kMayApply, "confirm", ""}; }
     Request operator()(const RenewCertificates& c) const { return {kMayApply, "renew", c.host}; }
@@ -60,28 +66,62 @@ struct Permission {
     Request operator()(const ClusterRekey&) const { return {kMayChangeCluster, "rekey", ""}; }
 };
 
-int carry_out(sd_bus_message* m, const Command& command) {
-    auto& link = link_of(m);
-    const auto done = [&published = link.published(), command,
-                       reply = link.defer(m, send_answer)](const Polkit::Refusal& refusal) {
+// The director compares these with `may_drain`. The policy of the bus lets every user send them.
+bool is_open_to_limited(const Command& command) {
+    return std::holds_alternative<OverrideServer>(command) || std::holds_alternative<CountConnections>(command);
+}
+
+// The caller names the person, because sudo and SSH hide that. Only root can take the place of its own account.
+std::string user_text(const Account& account, const std::string& person) {
+    if (person.empty() || person == account.name) return account.name;
+    return account.credentials.user == 0 ? person : fmt::format("{} (for {})", account.name, person);
+}
+
+std::string person_in(const std::string& claimed) {
+    constexpr std::size_t kLongest = 64;
+    auto out = state::to_utf8(claimed.substr(0, kLongest));
+    std::ranges::replace_if(
+        out, [](unsigned char c) { return c < ' '; }, '?');
+    return out;
+}
+
+// The option `user`; empty: there is none.
+std::string user_option(const Command& command) {
+    if (const auto* apply = std::get_if<Apply>(&command)) return apply->rollout.user;
+    if (const auto* rollback = std::get_if<Rollback>(&command)) return rollback->rollout.user;
+    return {};
+}
+
+void authorize(Link& link, sd_bus_message* m, const Command& command, const Caller& caller, const Reply& reply) {
+    const auto done = [&published = link.published(), command, caller, reply](const Polkit::Refusal& refusal) {
         if (refusal && !is_for_everybody(command)) return reply(*refusal);
         if (!published.on_command) return reply({"", ErrorName::not_ready, "lvsd is starting"});
         auto judged = command;
         if (auto* plan = std::get_if<Plan>(&judged)) plan->is_authorized = !refusal;
-        published.on_command(judged, reply);
+        published.on_command(judged, caller, reply);
     };
+    if (caller.is_limited) return done({});
     link.polkit().authorize(link, m, std::visit(Permission(), command), done);
-    return 1;
 }
 
-// The caller names the person, because sudo hides that. lvsd adds what it knows itself.
-std::string user_text(const Link& link, const std::string& claimed) {
-    constexpr std::size_t kLongest = 64;
-    const auto name = claimed.substr(0, kLongest);
-    if (!link.client()) return name.empty() ? "D-Bus" : name;
-    const auto user = link.client()->user;
-    if (user == 0) return name.empty() ? "root" : name;
-    return name.empty() ? fmt::format("uid {}", user) : fmt::format("{} (uid {})", name, user);
+int carry_out(sd_bus_message* m, const Command& command) {
+    auto& link = link_of(m);
+    const auto person = user_option(command).empty() ? link.claim(m) : person_in(user_option(command));
+    const auto reply = link.defer(m, send_answer);  // so `m` lives as long as the link is open
+    const auto identified = [weak = link.weak_from_this(), m, command, person,
+                             reply](const std::optional<Account>& account) {
+        const auto from = weak.lock();
+        if (!from || from->bus() == nullptr) return;
+        if (!account)
+            return reply({"", ErrorName::not_authorized, "The bus does not say who calls; use the private socket"});
+        const bool is_limited = !account->credentials.is_admin() && is_open_to_limited(command);
+        authorize(*from, m, command, {user_text(*account, person), is_limited, account->names}, reply);
+    };
+    if (link.client())
+        link.published().accounts->find_names(*link.client(), identified);
+    else
+        link.published().accounts->find_sender(m, identified);
+    return 1;
 }
 
 // `options` are those that the method has beside these.
@@ -91,10 +131,10 @@ RolloutOptions read_rollout(Arguments& in, std::vector<Arguments::Option> option
     options.push_back({"scope", &scope});
     options.push_back({"confirm_us", &out.confirm_within});
     options.push_back({"user", &out.user});
+    options.push_back({"dry_run", &out.is_dry_run});
     in.read_options(options);
     if (out.confirm_within > std::chrono::hours(24)) in.refuse("the time for a confirmation is at most one day");
     out.scope = in.choice<Scope>("scope", scope);
-    out.user = user_text(link_of(in.call()), out.user);
     return out;
 }
 
@@ -105,6 +145,8 @@ OverrideServer read_override(Arguments& in, std::string target, ServerAction act
                      {"reason", &out.reason},
                      {"timeout_us", &out.timeout},
                      {"expires_us", &out.expires},
+                     {"force", &out.force},
+                     {"dry_run", &out.is_dry_run},
                      {"local", &out.is_local}});
     if (action == ServerAction::weight && !weight) in.refuse("the action weight needs the option weight");
     out.weight = weight.value_or(0);
@@ -124,6 +166,11 @@ int describe_with_secrets(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /
     return 1;
 }
 
+int set_user(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
+    link_of(m).set_claim(m, person_in(Arguments(m).text()));
+    return sd_bus_reply_method_return(m, "");
+}
+
 template <class C>
 Command without_arguments(Arguments&, const View&) {
     return C{};
@@ -136,21 +183,26 @@ Command with_text(Arguments& in, const View&) {
 
 Command read_apply(Arguments& in, const View&) {
     Apply out{in.text()};
-    out.rollout = read_rollout(in, {{"force", &out.force}});
+    out.rollout = read_rollout(in, {{"force", &out.force}, {"files", &out.draft}});
+    if (!out.draft.empty() && (out.path.empty() || out.draft.front().path != out.path))
+        in.refuse("the first of the files must have the path of the call");
     return out;
 }
 
 Command read_rollback(Arguments& in, const View&) {
     Rollback out{in.number()};
-    out.rollout = read_rollout(in, {});
+    out.rollout = read_rollout(in, {{"force", &out.force}});
     return out;
 }
 
-Command read_reload(Arguments& in, const View&) {
+Command read_revision(Arguments& in, const View&) {
+    return ReadRevision{in.number()};
+}
+
+Command read_reload(Arguments&, const View&) {
     Apply out;
     out.is_reload = true;
     out.rollout.scope = Scope::local;
-    out.rollout.user = user_text(link_of(in.call()), "");
     return out;
 }
 
@@ -162,7 +214,14 @@ Command read_override_server(Arguments& in, const View&) {
 
 Command read_add_server(Arguments& in, const View&) {
     AddServer out{in.text()};
-    in.read_options({{"weight", &out.weight}, {"route", &out.route}});
+    bool force = false;  // no guard refuses a new server
+    in.read_options({{"weight", &out.weight}, {"route", &out.route}, {"dry_run", &out.is_dry_run}, {"force", &force}});
+    return out;
+}
+
+Command read_remove_server(Arguments& in, const View&) {
+    RemoveServer out{in.text()};
+    in.read_options({{"force", &out.force}, {"dry_run", &out.is_dry_run}});
     return out;
 }
 
@@ -245,6 +304,8 @@ sd_bus_vtable method_row(const char* name, const char* arguments, const char* re
 
 std::vector<sd_bus_vtable> manager_commands() {
     return {method_row("DescribeWithSecrets", "", "s", "json\0", describe_with_secrets),
+            method_row("SetUser", "s", "", "person\0", set_user),
+            command_row<read_revision>("ReadRevision", "u", "number\0json\0"),
             command_row<with_text<Plan>>("Plan", "s", "path\0json\0"),
             command_row<read_apply>("Apply", "sa{sv}", "path\0options\0json\0"),
             command_row<read_rollback>("Rollback", "ua{sv}", "number\0options\0json\0"),
@@ -253,7 +314,7 @@ std::vector<sd_bus_vtable> manager_commands() {
             command_row<read_reload>("Reload", "", "json\0"),
             command_row<read_override_server>("OverrideServer", "ssa{sv}", "target\0action\0options\0json\0"),
             command_row<read_add_server>("AddServer", "sa{sv}", "target\0options\0json\0"),
-            command_row<with_text<RemoveServer>>("RemoveServer", "s", "target\0json\0"),
+            command_row<read_remove_server>("RemoveServer", "sa{sv}", "target\0options\0json\0"),
             command_row<read_count>("CountConnections", "sa{sv}", "target\0options\0json\0"),
             command_row<with_text<ClusterInit>>("ClusterInit", "s", "address\0json\0"),
             command_row<read_cluster_join>("ClusterJoin", "ssa{sv}", "address\0token\0options\0json\0"),

@@ -2,14 +2,12 @@
 #include "lvsd/dbus/io/listener.hpp"
 
 #include <fcntl.h>
-#include <grp.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cstring>
 
@@ -26,26 +24,6 @@ Result<sockaddr_un> socket_address(const std::string& path) {
         return fail(std::errc::filename_too_long, "socket path '" + path + "'");
     std::memcpy(address.sun_path, path.c_str(), path.size());
     return address;
-}
-
-std::optional<gid_t> find_our_group() {
-    std::array<char, 4096> room{};
-    group entry{};
-    group* found = nullptr;
-    if (::getgrnam_r(kGroup, &entry, room.data(), room.size(), &found) != 0 || found == nullptr) return std::nullopt;
-    return entry.gr_gid;
-}
-
-// The groups are those the client had when it connected.
-bool is_member(int fd, gid_t of) {
-    ucred peer{};
-    socklen_t length = sizeof(peer);
-    if (::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &length) == 0 && peer.gid == of) return true;
-    std::array<gid_t, 1024> groups{};
-    length = sizeof(groups);
-    if (::getsockopt(fd, SOL_SOCKET, SO_PEERGROUPS, groups.data(), &length) != 0) return false;
-    const std::span held(groups.data(), length / sizeof(gid_t));
-    return std::ranges::find(held, of) != held.end();
 }
 
 bool somebody_answers(const sockaddr_un& address) {
@@ -77,13 +55,6 @@ Result<Fd> make_listening(const std::string& path) {
     return fd;
 }
 
-std::optional<Credentials> credentials_of(int fd, std::optional<gid_t> our_group) {
-    ucred peer{};
-    socklen_t length = sizeof(peer);
-    if (::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &length) != 0) return std::nullopt;
-    return Credentials{peer.pid, peer.uid, our_group && is_member(fd, *our_group)};
-}
-
 }  // namespace
 
 Result<void> Listener::listen(const std::string& path) {
@@ -94,7 +65,6 @@ Result<void> Listener::listen(const std::string& path) {
     if (error) return fail_errno(error.value(), "listen on " + path);
     static_cast<void>(fd->release());  // the acceptor owns it now
     path_ = path;
-    group_ = find_our_group();
     alive_ = std::make_shared<const bool>(true);
     accept();
     return {};
@@ -150,8 +120,8 @@ bool Listener::has_room_for(uid_t user, bool may_change) const {
 
 // Closes connections beyond the limits without a log line: any local user could fill the log.
 void Listener::serve(Fd socket) {
-    const auto client = credentials_of(socket.get(), group_);
-    if (!client || !has_room_for(client->user, client->user == 0 || client->is_in_group)) return;
+    const auto client = published_.accounts->credentials_of(socket.get());
+    if (!client || !has_room_for(client->user, client->is_admin())) return;
     const auto id = next_id_++;
     const auto link = make_link(std::move(socket), id);
     if (!link) return;

@@ -45,7 +45,6 @@ private:
     asio::local::stream_protocol::acceptor acceptor_;
     asio::steady_timer pause_;  // after a failed accept (no descriptors left), before the next
     std::string path_;
-    std::optional<gid_t> group_;         // looked up at the start, because a name service can be slow
     std::shared_ptr<const bool> alive_;  // null when stopped: handlers in flight do nothing
     std::map<std::uint64_t, Client> clients_;
     std::uint64_t next_id_ = 0;

@@ -107,7 +107,7 @@ void VirtualRouters::on_phase(Time now, Phase phase) {
             if (handoff_->held.contains(router.name)) out_.emit(now, router_command_event(router.name, "hold"));
     } else if (phase == Phase::stopping) {
         if (!desired_.ending.detaches) out_.emit(now, out_.transitions().on_stop());
-        for (const auto& [id, router] : sending_)
+        for (const auto& [id, failover] : sending_)
             out_.add(Reply{id, refuse_for_stop()});
         sending_.clear();
         for (const auto& each : waiting_)
@@ -127,19 +127,19 @@ void VirtualRouters::run(Time now, const Call& call, const dbus::OverrideRouter&
         engine_.is_master(command.router, Family::ipv4) || engine_.is_master(command.router, Family::ipv6);
     if (verifies || (command.action == dbus::RouterAction::failover && is_master)) {
         out_.add(SendConnections{call.id, verifies});
-        sending_.emplace(call.id, command.router);
+        sending_.emplace(call.id, Waiting{call.id, {command.router, dbus::RouterAction::failover}, call.caller.user});
     } else {
-        waiting_.push_back({call.id, command});
+        waiting_.push_back({call.id, command, call.caller.user});
         steer_drained(now, call.observed);
     }
 }
 
 void VirtualRouters::finish_failovers(Time now, const Observed& observed) {
     for (const auto& [id, error] : sent_) {
-        const auto router = sending_.extract(id);
-        if (router && error.empty())
-            waiting_.push_back({id, {router.mapped(), dbus::RouterAction::failover}});
-        else if (router)
+        const auto failover = sending_.extract(id);
+        if (failover && error.empty())
+            waiting_.push_back(failover.mapped());
+        else if (failover)
             out_.refuse(id, ErrorName::guarded, "this director stays master: " + error);
     }
     sent_.clear();
@@ -163,13 +163,14 @@ bool VirtualRouters::are_all_drained() const {
 // Before the routers run, steer() refuses. So nothing drains for such a command.
 void VirtualRouters::steer_drained(Time now, const Observed& observed) {
     for (; !waiting_.empty(); waiting_.pop_front()) {
-        const auto& [id, command] = waiting_.front();
+        const auto& command = waiting_.front().command;
         if (observed.routers_run && !moves_.are_drained(moved_by(engine_.config(), command))) return;
-        steer(now, id, command, observed);
+        steer(now, waiting_.front(), observed);
     }
 }
 
-void VirtualRouters::steer(Time now, RequestId id, const dbus::OverrideRouter& command, const Observed& observed) {
+void VirtualRouters::steer(Time now, const Waiting& request, const Observed& observed) {
+    const auto& [id, command, user] = request;
     const auto& router = command.router;
     const std::string action(to_string(command.action));
     const bool holds = command.action == dbus::RouterAction::hold;
@@ -182,7 +183,7 @@ void VirtualRouters::steer(Time now, RequestId id, const dbus::OverrideRouter& c
         return out_.refuse(id, ErrorName::not_ready, "the virtual routers are not started yet");
     using enum Steer::Action;
     out_.add(Steer{router, holds ? hold : releases ? release : failover});
-    out_.emit(now, router_command_event(router, action));
+    out_.emit(now, by_user(router_command_event(router, action), user));
     if (!holds && !releases) return out_.add(Reply{id, router_answer(router, action, true)});
     auto held = handoff_->held;
     for (const auto& name : group_of(config, router)) {

@@ -40,10 +40,11 @@ private:
     struct Waiting {
         RequestId id{};
         dbus::OverrideRouter command;
+        std::string user;
     };
     void on_loss(Time now, const vrrp::Event& event);
     void steer_drained(Time now, const Observed& observed);
-    void steer(Time now, RequestId id, const dbus::OverrideRouter& command, const Observed& observed);
+    void steer(Time now, const Waiting& request, const Observed& observed);
     void record_holds();
 
     RunningConfig& config_;
@@ -55,7 +56,7 @@ private:
     Desired& desired_ = out_.desired();
 
     Versioned<RoleRead> last_role_;
-    std::map<RequestId, std::string> sending_;  // the routers whose failovers wait for SendConnections
+    std::map<RequestId, Waiting> sending_;  // the failovers that wait for SendConnections
     std::vector<ConnectionsSent> sent_;
     std::deque<Waiting> waiting_;  // in order, so that a release does not overtake a hold
     Moves::Names lost_;            // since they were master, their group has lost its role for more than a moment

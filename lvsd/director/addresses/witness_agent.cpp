@@ -66,6 +66,8 @@ void WitnessAgent::run(Time now, const Call& call, const dbus::Takeover& command
                            fmt::format("another director may still have {}; make sure that the others are switched "
                                        "off, and then add --force",
                                        first_of(addresses)));
+    out_.emit(now, events::daemon_event(ev::override_changed, Level::notice, "this director: takeover",
+                                        {{"override", "takeover"}}));
     handoff_.set(&Handoff::is_forced, true);
     ++inputs_;
     out_.add(Reply{call.id, {R"({"action":"takeover"})"}});

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lvsd/base/messages.hpp"
+#include "lvsd/director/output.hpp"
 #include "lvsd/director/status/cluster_status.hpp"
 #include "lvsd/engine/convert.hpp"
 
@@ -120,7 +121,8 @@ void ClusterAgent::update(Time now, std::vector<cluster::Neighbor> neighbors, Ef
     if (const auto* head = history_.head(now); head != nullptr && head->files->hash != former && !runs_head(now)) {
         const auto text =
             fmt::format("catching up with configuration {} of {}", head->revision.number, head->revision.director);
-        out.emplace_back(Emit{events::daemon_event(ev::cluster, Level::notice, text), now});
+        out.emplace_back(
+            Emit{by_user(events::daemon_event(ev::cluster, Level::notice, text), head->revision.user), now});
     }
 }
 

@@ -42,6 +42,36 @@ void add_refusal(Effects& out, RequestId id, ErrorName error, std::string text) 
     out.emplace_back(Reply{id, refuse(error, std::move(text))});
 }
 
+void add_cluster_event(Effects& out, Time now, std::string text) {
+    out.emplace_back(Emit{events::daemon_event(ev::cluster, Level::notice, std::move(text)), now});
+}
+
+// By name. `entry` may be null.
+std::map<std::string, cluster::Bundle::File> files_in(const cluster::History::Entry* entry) {
+    std::map<std::string, cluster::Bundle::File> out;
+    if (const auto bundle = entry != nullptr ? cluster::decode<cluster::Bundle>(entry->files->text) : std::nullopt)
+        for (const auto& file : bundle->files)
+            out.emplace(file.name, file);
+    return out;
+}
+
+json::array changed_files(const cluster::History::Entry* former, const cluster::History::Entry& entry) {
+    auto before = files_in(former), after = files_in(&entry);
+    for (const auto& [name, file] : before)
+        after.try_emplace(name);
+    json::array out;
+    for (const auto& [name, file] : after) {
+        const auto& old = before[name];
+        if (old.text == file.text) continue;
+        const bool is_hidden = old.is_private || file.is_private;
+        out.push_back({{"name", name},
+                       {"hidden", is_hidden},
+                       {"old", is_hidden ? "" : old.text},
+                       {"new", is_hidden ? "" : file.text}});
+    }
+    return out;
+}
+
 }  // namespace
 
 bool ClusterRequests::require_cluster(RequestId id, Effects& out) const {
@@ -74,6 +104,7 @@ void ClusterRequests::run(Time now, RequestId id, const dbus::ClusterInit& comma
             out, id, ErrorName::invalid_argument,
             to_string(via->address) +
                 " is for clients, so the replication link does not listen on it; give another --address");
+    add_cluster_event(out, now, "a new director is invited");
     const bool is_new = replica_.key().empty() || replica_.is_clone();
     const json::object answer{
         {"address", via->port == model::Cluster().port ? to_string(via->address) : to_string(*via)},
@@ -90,6 +121,7 @@ void ClusterRequests::run(Time now, RequestId id, const dbus::ClusterJoin& comma
         return add_refusal(
             out, id, ErrorName::invalid_argument,
             fmt::format("{} is no address; copy the line that lvsctl cluster init has printed", command.address));
+    add_cluster_event(out, now, "asking to join the cluster of " + to_string(*via));
     replica_.join(*via, command.token, command.force ? cluster::Holdings() : holdings());
     waiting_.push_back({id, now + 60s, AwaitJoin{}});
 }
@@ -121,7 +153,7 @@ void ClusterRequests::run(Time now, RequestId id, const dbus::ClusterRemove& com
                                ? fmt::format("several members are called {}; give the address", command.member)
                                : fmt::format("no other member is called {}; see lvsctl cluster", command.member));
     const auto found = std::ranges::find_if(members, is_named);
-    out.emplace_back(Emit{events::daemon_event(ev::cluster, Level::notice, found->name + " is removed"), now});
+    add_cluster_event(out, now, found->name + " is removed");
     replica_.remove(now, found->id);
     const json::object answer{{"action", "remove"}};
     waiting_.push_back(
@@ -134,6 +166,7 @@ void ClusterRequests::run(Time now, RequestId id, const dbus::ClusterRekey&, Eff
     if (const auto absent = absent_names(replica_.members()); !absent.empty())
         return add_refusal(out, id, ErrorName::unreachable,
                            absent + " cannot be reached, and would be locked out; nothing was changed");
+    add_cluster_event(out, now, "a new key is requested");
     const json::object answer{{"action", "rekey"}};
     waiting_.push_back({id, now + 10s, AwaitKey{replica_.change_key(now), json::serialize(answer)}});
 }
@@ -149,6 +182,20 @@ void ClusterRequests::run(Time now, RequestId id, const dbus::Confirm&, Effects&
     waiting_.push_back({id, now + 3s,
                         AwaitArrival{cluster::Topic::shared, replica_.shared().version(),
                                      json::serialize(json::object{{"revision", number}})}});
+}
+
+void ClusterRequests::run(Time now, RequestId id, const dbus::ReadRevision& command, Effects& out) const {
+    const auto* entry = history_.find(now, command.number);
+    if (entry == nullptr)
+        return add_refusal(out, id, ErrorName::invalid_argument,
+                           fmt::format("the history has no configuration {}; see lvsctl history", command.number));
+    const cluster::History::Entry* former = nullptr;
+    for (const auto* each = history_.entries().data(); each != entry; ++each)
+        if (!each->has_lapsed(entry->applied)) former = each;
+    const json::object answer{{"number", entry->revision.number},
+                              {"previous", former != nullptr ? former->revision.number : 0},
+                              {"files", changed_files(former, *entry)}};
+    out.emplace_back(Reply{id, {json::serialize(answer)}});
 }
 
 // ---- replies that wait ------------------------------------------------------------------------------------

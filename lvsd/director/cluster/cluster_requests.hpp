@@ -19,6 +19,7 @@ public:
     void run(Time now, RequestId id, const dbus::ClusterRemove& command, Effects& out);
     void run(Time now, RequestId id, const dbus::ClusterRekey& command, Effects& out);
     void run(Time now, RequestId id, const dbus::Confirm& command, Effects& out);
+    void run(Time now, RequestId id, const dbus::ReadRevision& command, Effects& out) const;
 
     // Replies once the connected members have stored the overrides as they are now. `answer` is a JSON object.
     void await_overrides(Time now, RequestId id, std::string answer);

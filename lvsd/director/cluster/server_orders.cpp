@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lvsd/director/commands/replies.hpp"
+#include "lvsd/director/output.hpp"
 #include "lvsd/director/status/event_of.hpp"
 #include "lvsd/engine/convert.hpp"
 #include "lvsd/model/pools.hpp"
@@ -178,7 +179,8 @@ void ServerOrders::set(Time now, const Slot& slot, const Order* order, std::uint
                 : engine_.set_admin(now, slot.first, wanted.admin, changes_);
 }
 
-void ServerOrders::give(Time now, const dbus::OverrideServer& command, const std::vector<engine::ServerId>& servers) {
+void ServerOrders::give(Time now, const dbus::OverrideServer& command, const std::vector<engine::ServerId>& servers,
+                        const std::string& user) {
     const bool is_local = command.is_local;
     const auto known = placed();
     for (const auto& server : servers) {
@@ -191,6 +193,7 @@ void ServerOrders::give(Time now, const dbus::OverrideServer& command, const std
              std::string(to_string(command.action)), command.reason, command.weight, command.timeout, command.expires,
              replica_.name()},
             nullptr};
+        order.value.user = user;
         for (auto [each, end] = known.equal_range(slot); each != end; ++each) {
             order.value.replaces.push_back(each->second.value.id);
             is_local ? void(passed_over_.insert(each->second.value.id)) : replica_.overrides().erase(each->second.id);
@@ -253,7 +256,9 @@ std::vector<events::Event> ServerOrders::update(Time now) {
             set(now, slot, order, ends ? 0 : order->value.id);
             out.push_back(order != nullptr ? override_event(slot.first, order->value.action, order->value.reason)
                                            : override_event(slot.first, slot.second ? "reset-weight" : "enable", ""));
-            if (order != nullptr) out.back().details.emplace_back("director", order->value.director);
+            if (order == nullptr) continue;
+            out.back().details.emplace_back("director", order->value.director);
+            out.back() = by_user(std::move(out.back()), order->value.user);
         }
     }
     if (ends_.empty() && expired_.empty()) return out;

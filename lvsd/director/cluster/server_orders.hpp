@@ -43,6 +43,7 @@ struct ServerOrder {
     std::string director;           // where it was given
     std::vector<std::uint64_t> replaces{};
     ServerRef former{};  // the target before its last change, for the directors that still have that configuration
+    std::string user{};  // as in dbus::Caller
     cluster::UnknownFields unknown{};
 };
 
@@ -74,7 +75,8 @@ public:
     // An override whose order is lost becomes a local one.
     void restore(engine::OverrideMap& overrides, std::set<std::uint64_t> passed_over);
     // Carries out a command that override_request() accepts.
-    void give(Time now, const dbus::OverrideServer& command, const std::vector<engine::ServerId>& servers);
+    void give(Time now, const dbus::OverrideServer& command, const std::vector<engine::ServerId>& servers,
+              const std::string& user);
     // Call it in every step. Returns the events of the orders of other directors.
     [[nodiscard]] std::vector<events::Event> update(Time now);
     // Call these around Engine::configure(). The items then follow their servers to new names.

@@ -2,6 +2,7 @@
 #include "lvsd/director/commands/commands.hpp"
 
 #include <concepts>
+#include <span>
 #include <utility>
 #include <variant>
 
@@ -18,7 +19,7 @@ constexpr bool kRuns = requires(P& part, const Call& call, const C& command) {
 // These commands wait in the queue of reloads.
 template <class C>
 constexpr bool kIsReload = requires(Reloader& reloader, const C& command) {
-    reloader.queue(RequestId{}, command);
+    reloader.queue(RequestId{}, command, std::string());
 };
 
 }  // namespace
@@ -40,7 +41,7 @@ void Commands::on_request(Request request) {
         return out_.refuse(request.id, ErrorName::not_ready, "lvsd is starting or stopping");
     const auto queue = [&]<class C>([[maybe_unused]] const C& command) {
         if constexpr (kIsReload<C>)
-            reloader_.queue(request.id, command);
+            reloader_.queue(request.id, command, request.caller.user);
         else
             requests_.push_back(std::move(request));
     };
@@ -67,10 +68,15 @@ void Commands::run([[maybe_unused]] Time now, const Call& call, const C& command
 
 void Commands::update(Time now, const Observed& observed) {
     for (const auto& request : requests_) {
-        const Call call{request.id, observed, request.addresses};
+        const Call call{request.id, observed, request.addresses, request.caller};
+        const auto first = out_.effects().size();
         std::visit([&](const auto& command) { this->run(now, call, command); }, request.command);
+        for (auto& effect : std::span(out_.effects()).subspan(first))
+            if (auto* emit = std::get_if<Emit>(&effect))
+                emit->event = by_user(std::move(emit->event), call.caller.user);
     }
     requests_.clear();
+    servers_.update(now);
 }
 
 void Commands::on_phase(Time now, Phase phase) {
@@ -78,6 +84,7 @@ void Commands::on_phase(Time now, Phase phase) {
     for (const auto& request : requests_)
         out_.add(Reply{request.id, refuse_for_stop()});
     requests_.clear();
+    servers_.answer_all();
     cluster_requests_.answer_all(now, out_.effects());
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Queues the operator's commands until the next step, and gives each to the part that has a run() for it. A command
-// without one does not compile. Pure. Owner: the director.
+// without one does not compile. The events of a run() get the user. Pure. Owner: the director.
 #pragma once
 
 #include <vector>
@@ -28,7 +28,7 @@ public:
     void send_replies(Time now) { cluster_requests_.update(now, out_.effects()); }
 
     [[nodiscard]] Deadline deadline() const override {
-        return if_after(out_.last_step().time, cluster_requests_.deadline());
+        return if_after(out_.last_step().time, earliest({cluster_requests_.deadline(), servers_.deadline()}));
     }
 
 private:

@@ -135,6 +135,14 @@ std::string json_text(const engine::Plan& plan, const std::vector<config::Diagno
     return json::serialize(out);
 }
 
+const char* result_text(cluster::Rollout::Director::Result result) {
+    using enum cluster::Rollout::Director::Result;
+    if (result == absent) return "absent";
+    if (result == refused) return "refuses";
+    if (result == accepted) return "accepts";
+    return result == written ? "applied" : "unwritten";
+}
+
 // "SERVICE/SERVER" or "SERVER". SERVER is an address or a host name, with or without a port.
 struct Target {
     explicit Target(const std::string& text) {
@@ -171,22 +179,31 @@ Answer plan_answer(const engine::Plan& plan, const std::vector<config::Diagnosti
 }
 
 Answer rollout_answer(const Answer& plan, const cluster::Rollout& rollout) {
-    using enum cluster::Rollout::Director::Result;
     auto out = json::parse(state::to_utf8(plan.text)).as_object();
     json::array directors;
     for (auto [id, name, epoch, result, vote] : rollout.directors()) {
         std::erase(vote.notes, std::string_view(out.at("notice").as_string()));  // this director has the same one
-        directors.push_back({{"name", name},
-                             {"result", result == absent    ? "absent"
-                                        : result == written ? "applied"
-                                                            : "unwritten"},
-                             {"changes", vote.changes},
-                             {"notes", names(vote.notes)}});
+        directors.push_back(
+            {{"name", name}, {"result", result_text(result)}, {"changes", vote.changes}, {"notes", names(vote.notes)}});
     }
     out["directors"] = std::move(directors);
     out["revision"] = rollout.is_committed() ? rollout.revision().number : 0;
     out["confirm_within_us"] = rollout.revision().confirm_within / std::chrono::microseconds(1);
     return {json::serialize(out)};
+}
+
+Answer dry_run_answer(const Answer& plan, const std::vector<Refusal>& refusals) {
+    auto out = json::parse(state::to_utf8(plan.text)).as_object();
+    out["dry_run"] = true;
+    auto& list = out["refusals"].emplace_array();
+    for (const auto& [director, text] : refusals)
+        list.push_back({{"director", director}, {"text", text}});
+    return {json::serialize(out)};
+}
+
+Answer lines_answer(const std::vector<std::string>& lines, const std::vector<engine::ServerId>& servers) {
+    return {json::serialize(json::object{
+        {"changes", !lines.empty()}, {"notice", ""}, {"lines", names(lines)}, {"servers", json_of(servers)}})};
 }
 
 Answer override_answer(const std::vector<engine::ServerId>& servers, bool is_stored) {

@@ -27,6 +27,14 @@ using dbus::ErrorName;
                                        Audience reader);
 // `plan`: the answer of this director alone.
 [[nodiscard]] dbus::Answer rollout_answer(const dbus::Answer& plan, const cluster::Rollout& rollout);
+struct Refusal {
+    std::string director, text;
+};
+// `plan` is from plan_answer() or lines_answer().
+[[nodiscard]] dbus::Answer dry_run_answer(const dbus::Answer& plan, const std::vector<Refusal>& refusals);
+// The plan of a command that changes no file. No line: nothing would change.
+[[nodiscard]] dbus::Answer lines_answer(const std::vector<std::string>& lines,
+                                        const std::vector<engine::ServerId>& servers = {});
 [[nodiscard]] dbus::Answer override_answer(const std::vector<engine::ServerId>& servers, bool is_stored);
 [[nodiscard]] dbus::Answer router_answer(const std::string& router, const std::string& action, bool is_stored);
 [[nodiscard]] dbus::Answer renewal_answer(const std::vector<std::string>& hosts);

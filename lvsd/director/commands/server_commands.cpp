@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/director/commands/server_commands.hpp"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <iterator>
 #include <utility>
 
 #include "checkers/checkers.hpp"
-#include "lvsd/director/commands/replies.hpp"
+#include "lvsd/director/commands/server_guard.hpp"
 #include "lvsd/director/status/event_of.hpp"
 
 namespace lvs::director {
@@ -35,32 +37,171 @@ bool file_has_server(const RunningConfig& config, const engine::ServerId& server
     return config.engine().has_server(server) && !config.resolution().additions.servers.contains(server);
 }
 
+bool brings_back(dbus::ServerAction action) {
+    using enum dbus::ServerAction;
+    return action == enable || action == undrain || action == reinstate;
+}
+
 }  // namespace
 
+cluster::ServerChange ServerCommands::Proposal::change() const {
+    return {command.target, removes ? kRemoveAction : std::string(to_string(command.action)), command.weight};
+}
+
 void ServerCommands::run(Time now, const Call& call, const dbus::OverrideServer& command) {
-    auto servers = servers_named(engine_, command.target);
-    if (servers.empty()) return out_.refuse(call.id, ErrorName::no_such_server, "there is no server " + command.target);
+    propose(now, {call.id, call.caller, command});
+}
+
+void ServerCommands::run(Time now, const Call& call, const dbus::RemoveServer& command) {
+    const dbus::OverrideServer drain{.target = command.target,
+                                     .action = dbus::ServerAction::drain,
+                                     .force = command.force,
+                                     .is_dry_run = command.is_dry_run};
+    propose(now, {call.id, call.caller, drain, true});
+}
+
+std::optional<dbus::Answer> ServerCommands::error_in(Time now, const Proposal& proposal) const {
+    const auto& command = proposal.command;
+    if (auto why = missing_right(engine_, proposal.caller, command); !why.empty())
+        return refuse(ErrorName::not_authorized, std::move(why));
+    if (proposal.removes) {
+        const auto server = parse_added_server(command.target);
+        if (!server) return refuse(ErrorName::invalid_argument, kNoAddedServer);
+        if (std::ranges::any_of(config_.added(), added_as(engine_.config(), *server))) return std::nullopt;
+        if (file_has_server(config_, *server))
+            return refuse(ErrorName::invalid_argument, command.target + kServerInFile);
+    }
+    if (proposal.removes || servers_named(engine_, command.target).empty())
+        return refuse(ErrorName::no_such_server, "there is no server " + command.target);
+    if (command.action == dbus::ServerAction::reinstate && command.is_local)
+        return refuse(ErrorName::invalid_argument, "a server is reinstated on all members or on none");
+    if (const auto wanted = override_request(now, command); !wanted) return wanted.error();
+    return std::nullopt;
+}
+
+void ServerCommands::propose(Time now, Proposal proposal) {
+    constexpr std::size_t kMaxProposals = 256;
+    if (const auto error = error_in(now, proposal)) return out_.add(Reply{proposal.id, *error});
+    const auto& command = proposal.command;
+    const bool is_harmless = brings_back(command.action) && !proposal.caller.is_limited;
+    const auto members = cluster_.replica().connected();
+    if (command.force || command.is_local || is_harmless || members.empty()) return conclude(now, proposal);
+    if (proposals_.size() >= kMaxProposals)
+        return out_.refuse(proposal.id, ErrorName::limits_exceeded,
+                           "too many commands wait for the other directors; try again");
+    for (const auto member : members) {
+        proposal.votes[member];
+        cluster_.replica().send(member, cluster::ProposeChange{static_cast<std::uint64_t>(proposal.id),
+                                                               proposal.change(), proposal.caller.is_limited});
+    }
+    proposal.deadline = now + kVoteTimeout;
+    proposals_.push_back(std::move(proposal));
+}
+
+cluster::ChangeVote ServerCommands::vote_on(Time now, const cluster::ProposeChange& proposed) const {
+    cluster::ChangeVote vote{proposed.question};
+    if (proposed.is_limited) vote.refusal = protected_override(engine_, proposed.change.target);
+    if (vote.refusal.empty()) vote.refusal = plan_change(now, config_, proposed.change).guard;
+    for (const auto& each : proposals_)
+        if (!each.command.is_dry_run) vote.pending.push_back(each.change());
+    return vote;
+}
+
+void ServerCommands::update(Time now) {
+    const auto is_awaited = [this](const auto& vote) {
+        return !vote.second && cluster_.replica().epoch(vote.first) != 0;
+    };
+    for (; !proposals_.empty(); proposals_.pop_front()) {
+        const auto& proposal = proposals_.front();
+        if (now < proposal.deadline && std::ranges::any_of(proposal.votes, is_awaited)) return;
+        config_.update_orders(now);  // the orders of a voter arrive with its vote
+        if (const auto error = error_in(now, proposal))
+            out_.add(Reply{proposal.id, *error});
+        else
+            conclude(now, proposal);
+    }
+}
+
+void ServerCommands::answer_all() {
+    for (const auto& each : std::exchange(proposals_, {}))
+        out_.add(Reply{each.id, refuse_for_stop()});
+}
+
+Deadline ServerCommands::deadline() const {
+    return proposals_.empty() ? std::nullopt : Deadline(proposals_.front().deadline);
+}
+
+// `guard` is that of this director's plan. Its refusal comes first.
+std::vector<Refusal> ServerCommands::refusals_of(Time now, const Proposal& proposal, std::string guard) const {
+    const std::string remedy = proposal.caller.is_limited ? "" : "; to do it anyway, add --force";
+    std::vector<Refusal> out;
+    std::vector<cluster::ServerChange> pending;
+    for (const auto& member : cluster_.replica().members()) {
+        const auto found = proposal.votes.find(member.id);
+        if (found == proposal.votes.end() || !found->second) continue;
+        std::ranges::copy(found->second->pending, std::back_inserter(pending));
+        if (!found->second->refusal.empty()) out.push_back({member.name, found->second->refusal + remedy});
+    }
+    if (guard.empty() && !pending.empty() && !brings_back(proposal.command.action)) {
+        guard = plan_change(now, config_, proposal.change(), pending).guard;
+        if (!guard.empty()) guard += ", together with a command that is under way on another director";
+    }
+    if (!guard.empty() && !proposal.command.force)
+        out.insert(out.begin(), Refusal{cluster_.replica().name(), guard + remedy});
+    return out;
+}
+
+void ServerCommands::conclude(Time now, const Proposal& proposal) {
+    const auto& command = proposal.command;
+    const auto change = proposal.change();
+    auto servers =
+        proposal.removes ? std::vector{*parse_added_server(command.target)} : servers_named(engine_, command.target);
+    auto plan = plan_change(now, config_, change);
+    if (brings_back(command.action)) plan.guard.clear();
+    const auto refusals = refusals_of(now, proposal, plan.guard);
+    if (command.is_dry_run)
+        return out_.add(Reply{proposal.id, dry_run_answer(lines_answer(plan.lines, servers), refusals)});
+    if (!refusals.empty()) {
+        const auto& [name, text] = refusals.front();
+        const auto why = name == cluster_.replica().name() ? text : name + " refuses: " + text;
+        return out_.refuse(proposal.id, ErrorName::guarded, command.target + " stays as it is: " + why);
+    }
+    const auto wanted = *override_request(now, command);
+    if (!wanted.admin && !wanted.weight && !proposal.caller.is_limited)
+        std::ranges::copy(former_addresses(engine_, command.target), std::back_inserter(servers));
+    for (const auto& server : servers) {
+        auto event = by_user(override_event(server, change.action, command.reason), proposal.caller.user);
+        if (!plan.guard.empty()) event.details.emplace_back("forced", "yes");
+        out_.emit(now, std::move(event));
+    }
+    if (proposal.removes)
+        remove(now, proposal, servers.front());
+    else
+        give_orders(now, proposal, servers);
+    reply_when_arrived(now, proposal.id, servers, command.is_local);
+}
+
+void ServerCommands::give_orders(Time now, const Proposal& proposal, const std::vector<engine::ServerId>& servers) {
+    auto command = proposal.command;
     if (command.action == dbus::ServerAction::reinstate) {
-        if (command.is_local)
-            return out_.refuse(call.id, ErrorName::invalid_argument,
-                               "a server is reinstated on all members or on none");
         for (const auto& server : servers)
             config_.primaries().reinstate(now, server);
-        return reply_when_arrived(now, call.id, servers);
+        return;
     }
-    const auto wanted = override_request(now, command);
-    if (!wanted) return out_.add(Reply{call.id, wanted.error()});
-    if (!wanted->admin && !wanted->weight)
-        std::ranges::copy(former_addresses(engine_, command.target), std::back_inserter(servers));
-    for (const auto& server : servers)
-        out_.emit(now, override_event(server, std::string(to_string(command.action)), command.reason));
-    config_.orders().give(now, command, servers);
-    if (command.action == dbus::ServerAction::enable && !engine_.has_server(servers.front())) {
-        auto reset = command;
-        reset.action = dbus::ServerAction::reset_weight;
-        config_.orders().give(now, reset, servers);
-    }
-    reply_when_arrived(now, call.id, servers, command.is_local);
+    config_.orders().give(now, command, servers, proposal.caller.user);
+    if (command.action != dbus::ServerAction::enable || engine_.has_server(servers.front())) return;
+    command.action = dbus::ServerAction::reset_weight;
+    config_.orders().give(now, command, servers, proposal.caller.user);
+}
+
+void ServerCommands::remove(Time now, const Proposal& proposal, const engine::ServerId& server) {
+    const bool is_in_file = file_has_server(config_, server);
+    cluster_.replica().overrides().erase_if<AddedServer>(added_as(engine_.config(), server));
+    config_.read_added_servers();
+    config_.resolve_if_outdated(now);
+    // The next server with this address is another one.
+    for (const auto action : {dbus::ServerAction::enable, dbus::ServerAction::reset_weight})
+        if (!is_in_file) config_.orders().give(now, {.action = action}, {server}, proposal.caller.user);
 }
 
 void ServerCommands::run(Time now, const Call& call, const dbus::AddServer& command) {
@@ -89,31 +230,15 @@ void ServerCommands::run(Time now, const Call& call, const dbus::AddServer& comm
     const auto fits =
         config::add_server(trial.services.front(), server.second, weight, command.route, checkers::kinds());
     if (!fits) return out_.refuse(call.id, ErrorName::invalid_argument, fits.error().context);
+    if (command.is_dry_run) {
+        const auto line = fmt::format("+ server {} of {}", to_string(server.second), server.first);
+        return out_.add(Reply{call.id, dry_run_answer(lines_answer({line}, {server}), {})});
+    }
     cluster_.replica().overrides().erase_if<AddedServer>(is_replaced);
     cluster_.replica().overrides().add(now, AddedServer{ref_of(engine_, server), command.weight, command.route});
     out_.emit(now, override_event(server, "add", ""));
     config_.read_added_servers();
     config_.resolve_if_outdated(now);
-    reply_when_arrived(now, call.id, {server});
-}
-
-void ServerCommands::run(Time now, const Call& call, const dbus::RemoveServer& command) {
-    const auto parsed = parse_added_server(command.target);
-    if (!parsed) return out_.refuse(call.id, ErrorName::invalid_argument, kNoAddedServer);
-    const auto& server = *parsed;
-    const auto is_it = added_as(engine_.config(), server);
-    const bool is_in_file = file_has_server(config_, server);
-    const bool was_added = std::ranges::any_of(config_.added(), is_it);
-    if (is_in_file && !was_added)
-        return out_.refuse(call.id, ErrorName::invalid_argument, command.target + kServerInFile);
-    if (!was_added) return out_.refuse(call.id, ErrorName::no_such_server, "there is no server " + command.target);
-    cluster_.replica().overrides().erase_if<AddedServer>(is_it);
-    out_.emit(now, override_event(server, "remove", ""));
-    config_.read_added_servers();
-    config_.resolve_if_outdated(now);
-    // The next server with this address is another one.
-    for (const auto action : {dbus::ServerAction::enable, dbus::ServerAction::reset_weight})
-        if (!is_in_file) config_.orders().give(now, {.action = action}, {server});
     reply_when_arrived(now, call.id, {server});
 }
 
@@ -134,10 +259,21 @@ cluster::Counted ServerCommands::count_connections(const cluster::CountConnectio
 }
 
 void ServerCommands::run(Time now, const Call& call, const dbus::CountConnections& command) {
+    if (auto why = missing_right(engine_, call.caller, {command.target, dbus::ServerAction::drain}); !why.empty())
+        return out_.refuse(call.id, ErrorName::not_authorized, std::move(why));
+    if (call.caller.is_limited && servers_named(engine_, command.target).empty())
+        return out_.refuse(call.id, ErrorName::no_such_server, "there is no server " + command.target);
     cluster_requests_.await_counts(now, call.id, command, count_connections({0, command.target}));
 }
 
 void ServerCommands::on_message(Time now, const cluster::Envelope& envelope) {
+    if (const auto* proposed = std::get_if<cluster::ProposeChange>(&envelope.message)) {
+        config_.update_orders(now);
+        cluster_.replica().send(envelope.peer, vote_on(now, *proposed));
+    }
+    if (const auto* vote = std::get_if<cluster::ChangeVote>(&envelope.message))
+        for (auto& each : proposals_)
+            if (each.id == RequestId{vote->question}) each.votes[envelope.peer] = *vote;
     if (const auto* question = std::get_if<cluster::CountConnections>(&envelope.message)) {
         config_.update_orders(now);  // the drain may have come in this step
         cluster_.replica().send(envelope.peer, count_connections(*question));

@@ -6,6 +6,7 @@
 #include <unistd.h>
 #include <algorithm>
 #include <filesystem>
+#include <span>
 
 #include "lvsd/cluster/io/bundle_files.hpp"
 #include "lvsd/director/io/drivers/certificates.hpp"
@@ -40,12 +41,11 @@ ConfigLoaded with_fresh_files(ConfigLoaded out, const Places& places) {
 
 // `include` looks beside the file that has it. So a copy of the main file in another folder loses the included files.
 std::optional<config::Diagnostic> files_left_behind(const config::Sources& sources, const std::string& main) {
-    const auto matches = [](const std::filesystem::path& beside, const std::string& pattern) {
-        return !config::files_matching(beside.parent_path() / pattern).empty();
-    };
     const auto& path = sources.files.front().path;
-    for (const auto& pattern : sources.written_patterns)
-        if (!matches(path, pattern) && matches(main, pattern))
+    const auto folder = std::filesystem::path(main).parent_path();
+    for (std::size_t i = 0; i < sources.patterns.size(); ++i)
+        if (const auto& pattern = sources.written_patterns[i];
+            sources.patterns[i].second.empty() && !config::files_matching(folder / pattern).empty())
             return config::Diagnostic{path, 0, 0,
                                       fmt::format("`include` finds no {} beside this file, so those beside {} would be "
                                                   "lost; copy them, too, or remove the pattern",
@@ -53,11 +53,36 @@ std::optional<config::Diagnostic> files_left_behind(const config::Sources& sourc
     return std::nullopt;
 }
 
+// lvsd reads the files of absolute patterns itself. Standard input stands for lvsd's own file, and includes what that would.
+config::Loaded load_draft(const model::DraftFiles& draft, const std::string& main, const std::string& director) {
+    const bool is_piped = draft.front().path == model::kStandardInput;
+    const auto folder = main.substr(0, main.rfind('/') + 1);
+    const auto path = is_piped ? folder + "(standard input)" : draft.front().path;
+    config::Texts texts{{path, draft.front().text}};
+    for (const auto& file : std::span(draft).subspan(1))
+        texts.emplace(file.path, file.text);
+    for (const auto& pattern : config::included_patterns(draft.front().text)) {
+        if (!is_piped && !pattern.starts_with('/')) continue;
+        for (const auto& included : config::files_matching(pattern.starts_with('/') ? pattern : folder + pattern)) {
+            const auto text = config::read_text(included);
+            if (!text)
+                return {{}, {config::public_error(included, "cannot be read: " + text.error().code.message())}, {}, {}};
+            texts.emplace(included, *text);
+        }
+    }
+    auto loaded = load(path, director, &texts);
+    if (!loaded.config) return loaded;
+    const auto key = read_key(loaded.config->cluster, "");  // with texts, load() accepts a missing file
+    if (!key) return {{}, {config::public_error(path, to_string(key.error()))}, {}, {}};
+    return loaded;
+}
+
 // Skips parsing if the sources are unchanged. The channel's key file is not among the sources, so it is checked
 // separately; load() reports its errors.
 ConfigLoaded read_all(const ReadConfig& request, const Places& places, const Files& before) {
     const auto& sources = *before.sources;
-    const bool may_be_same = !sources.files.empty() && sources.files.front().path == request.path &&
+    const bool may_be_same = request.draft.empty() && !sources.files.empty() &&
+                             sources.files.front().path == request.path &&
                              (!request.files || request.files->hash == before.bundle->hash);
     if (may_be_same && config::is_current(sources) && read_key(before.cluster, places.state_dir))
         return with_fresh_files({{}, true, before}, places);
@@ -68,12 +93,16 @@ ConfigLoaded read_all(const ReadConfig& request, const Places& places, const Fil
                  .diagnostics = {config::public_error(request.path, "its text has not arrived")},
                  .warnings = {},
                  .sources = {}}};
-    auto loaded = load(request.path, sources.director, bundle ? &texts : nullptr);
+    auto loaded = !request.draft.empty() ? load_draft(request.draft, places.config, sources.director)
+                                         : load(request.path, sources.director, bundle ? &texts : nullptr);
     if (!loaded.config) return ConfigLoaded{std::move(loaded)};
     if (const auto error = bundle ? std::nullopt : files_left_behind(loaded.sources, places.config))
         return {{.config = {}, .diagnostics = {*error}, .warnings = {}, .sources = {}}};
     auto out = read_named_files(std::move(loaded), places, before);
     if (bundle) out.files.bundle = request.files;
+    if (!request.draft.empty()) out.files.changed_ns = wall_clock_ns();
+    for (const auto& file : request.draft)
+        if (file.is_restricted) out.files.restricted.push_back(hash_of(file.text));
     for (const auto& service : out.loaded.config->services)
         if (service.runs_on(model::Planes::proxy))
             std::ranges::copy_if(addresses_of(service), std::inserter(out.occupied, out.occupied.end()),

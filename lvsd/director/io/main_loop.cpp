@@ -91,9 +91,20 @@ Result<void> MainLoop::start(config::Loaded loaded) {
     operators_.start();
     director_.emplace(monotonic_now(), recover_start(std::move(loaded)));
     make_loop();
+    report_restore();
     watch_signals();
     wake();
     return {};
+}
+
+void MainLoop::report_restore() {
+    const auto record = cluster::restore_record(options_.state_dir);
+    const auto user = read_file(record);
+    if (!user) return;
+    const auto event = events::daemon_event(ev::cluster, Level::notice, "this director was restored from a backup");
+    operators_.emit(by_user(event, *user), monotonic_now());
+    std::error_code ignored;
+    std::filesystem::remove(record, ignored);
 }
 
 Result<void> MainLoop::open_bus(const model::Config& config) {

@@ -30,6 +30,7 @@ public:
 private:
     [[nodiscard]] Result<void> open_bus(const model::Config& config);
     [[nodiscard]] Start recover_start(config::Loaded loaded);
+    void report_restore();
     void make_loop();
     void watch_signals();
 

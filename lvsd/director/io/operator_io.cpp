@@ -27,8 +27,9 @@ Result<void> OperatorIo::listen(const std::string& socket_path) {
     bus_->show_trends(trends_);
     bus_->on_call(refresh_);
     bus_->show_events(stream_);
-    bus_->on_command(
-        [this](const dbus::Command& command, dbus::Reply reply) { on_command(command, std::move(reply)); });
+    bus_->on_command([this](const dbus::Command& command, const dbus::Caller& caller, dbus::Reply reply) {
+        on_command(command, caller, std::move(reply));
+    });
     return bus_->listen(socket_path);
 }
 
@@ -62,12 +63,12 @@ void OperatorIo::add_problems(state::Problems& out) const {
 
 // ---- callers ----------------------------------------------------------------------------------------------
 
-void OperatorIo::on_command(const dbus::Command& command, dbus::Reply reply) {
+void OperatorIo::on_command(const dbus::Command& command, const dbus::Caller& caller, dbus::Reply reply) {
     const RequestId id{++requests_};
     callers_.emplace(id, std::move(reply));
     const bool needs_addresses = std::holds_alternative<dbus::ClusterInit>(command);
     callbacks_.handle(
-        Request{id, command, needs_addresses ? preflight::read_addresses() : cluster::InterfaceAddresses()});
+        Request{id, command, needs_addresses ? preflight::read_addresses() : cluster::InterfaceAddresses(), caller});
 }
 
 void OperatorIo::carry_out(const Reply& reply) {

@@ -59,7 +59,7 @@ public:
     void add_problems(state::Problems& out) const;
 
 private:
-    void on_command(const dbus::Command& command, dbus::Reply reply);
+    void on_command(const dbus::Command& command, const dbus::Caller& caller, dbus::Reply reply);
     [[nodiscard]] metrics::Exposition scrape(metrics::Format format);
     [[nodiscard]] std::optional<metrics::Resource> page(std::string_view target);
 

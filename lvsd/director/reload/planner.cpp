@@ -24,7 +24,7 @@ CertificateFiles Planner::certificates_after(const Reload& reload) const {
 
 std::vector<config::Diagnostic> Planner::errors_of(const Reload& reload) const {
     const auto& errors = reload.candidate->loaded.diagnostics;
-    if (!errors.empty() || reload.command.force) return errors;
+    if (!errors.empty() || reload.command.force || !reload.knows_certificates()) return errors;
     return lost_certificates(engine_.config(), tls_.state().files(), reload.next(config_), certificates_after(reload),
                              reload.command.path);
 }
@@ -114,7 +114,9 @@ void Planner::make_plan(Time now, Reload& reload, const Observed& observed, std:
                             .uncertified = tls_.state().files().names_without(certificates_after(reload)),
                             .kinds = checkers::kinds(),
                             .is_stock = host_.facts().full_nat.is_stock(),
-                            .reader = reload.reader};
+                            .reader = reload.reader,
+                            .is_rollback = reload.purpose == Reload::Purpose::rollback};
+    if (!reload.knows_certificates()) facts.uncertified.clear();
     auto addresses = config_.names().known_for(reload.next(config_));
     for (const auto& [key, answer] : reload.answers) {
         if (auto records = records_in(answer.value_or(runner::CommandEnd{}), key); !records.empty())

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// One request for a plan, an apply or a rollback. It goes through these stages, and a plan ends after `trying`. The stages
+// One request for a plan, an apply or a rollback. It goes through these stages, and a dry run ends after `trying`. The stages
 // in brackets are those of a rollout.
 //
 //   waiting ─► loading ─► [distributing] ─► resolving (host names) ─► trying (new checks) ─► [planned ─► accepted]
@@ -32,8 +32,8 @@ struct Reload {
         switched
     };
     enum class Role : std::uint8_t { alone, coordinator, participant, follower };  // a follower loads the head
-    enum class Purpose : std::uint8_t { plan, apply, rollback };
-    struct Participation {  // in a rollout
+    enum class Purpose : std::uint8_t { plan, apply, rollback };  // `plan`: by a user who may not apply
+    struct Participation {                                        // in a rollout
         cluster::DirectorId coordinator = 0;
         std::uint64_t epoch = 0;
         cluster::RevisionId revision = 0;  // 0: none
@@ -59,12 +59,15 @@ struct Reload {
     Deadline deadline{};  // ends this stage
     engine::Plan plan{};
     std::string self_check_error{};  // as in `plan`, but without guesses
-    [[nodiscard]] bool applies() const { return purpose != Purpose::plan; }
+    [[nodiscard]] bool applies() const { return !command.rollout.is_dry_run; }
+    [[nodiscard]] const char* verb() const { return purpose == Purpose::rollback ? "rollback" : "apply"; }
     // Only an operator who applies the files of this director removes its certificates.
     [[nodiscard]] MissingFiles missing_files() const {
         if (files) return MissingFiles::retain;
         return command.force ? MissingFiles::remove_also_overwritten : MissingFiles::remove;
     }
+    // A dry run shares no certificate, so only its coordinator knows which ones there would be.
+    [[nodiscard]] bool knows_certificates() const { return applies() || role != Role::participant; }
     [[nodiscard]] bool is_signal() const { return !id && role == Role::alone; }
     // These two need the candidate.
     [[nodiscard]] const model::Config& next(const RunningConfig& running) const {

@@ -30,18 +30,22 @@ void Reloader::start(Time now, ConfigLoaded loaded) {
 
 // ---- the queue --------------------------------------------------------------------------------------------
 
-void Reloader::queue(RequestId id, const dbus::Plan& command) {
-    const auto reader = command.is_authorized ? Audience::admins : Audience::everybody;
-    queue_reload({.id = id, .command = {.path = command.path}, .purpose = Reload::Purpose::plan, .reader = reader});
+// The other directors would run checks and quote files, so a user who may not apply gets only this director's plan.
+void Reloader::queue(RequestId id, const dbus::Plan& command, const std::string& user) {
+    const dbus::Apply dry_run{.path = command.path, .rollout = {.is_dry_run = true}};
+    if (command.is_authorized) return queue(id, dry_run, user);
+    queue_reload({.id = id, .command = dry_run, .purpose = Reload::Purpose::plan, .reader = Audience::everybody});
 }
 
-void Reloader::queue(RequestId id, const dbus::Apply& command) {
-    queue_reload({.id = id, .command = command});
+void Reloader::queue(RequestId id, dbus::Apply command, const std::string& user) {
+    if (!user.empty()) command.rollout.user = user;
+    queue_reload({.id = id, .command = std::move(command)});
 }
 
-void Reloader::queue(RequestId id, const dbus::Rollback& command) {
+void Reloader::queue(RequestId id, dbus::Rollback command, const std::string& user) {
+    if (!user.empty()) command.rollout.user = user;
     queue_reload({.id = id,
-                  .command = {.force = true, .rollout = command.rollout},
+                  .command = {.force = command.force, .rollout = command.rollout},
                   .purpose = Reload::Purpose::rollback,
                   .number = command.number});
 }
@@ -54,7 +58,9 @@ void Reloader::on_signal() {
 }
 
 void Reloader::on_prepare(Time now, cluster::DirectorId from, const cluster::Prepare& prepare) {
-    const auto is_open = [](const Reload& each) { return each.part.revision != 0 && !each.part.is_finished; };
+    const auto is_open = [](const Reload& each) {
+        return each.applies() && each.part.revision != 0 && !each.part.is_finished;
+    };
     auto reload = rollouts_.reload_for(now, from, prepare);
     if (lifecycle_.is_stop_requested() || !prepare.files)
         rollouts_.reply(reload, refuse_for_stop());
@@ -127,8 +133,8 @@ void Reloader::on_written(Time now, const FilesWritten& written) {
     cluster_.on_written(now, written, out_.effects());
     // An operator who has edited such a file waits for its reload, which would read the other text.
     std::erase_if(reloads_, [this](const Reload& reload) {
-        const bool is_void = !cluster_.replaced().empty() && reload.id && reload.purpose == Reload::Purpose::apply &&
-                             reload.command.path == config_.path();
+        const bool is_void = !cluster_.replaced().empty() && reload.id && reload.applies() &&
+                             reload.purpose == Reload::Purpose::apply && reload.command.path == config_.path();
         if (is_void)
             rollouts_.reply(reload,
                             refuse(ErrorName::refused, "another apply came first: " + cluster_.replaced().front()));
@@ -181,8 +187,8 @@ bool Reloader::advance(Time now, Reload& reload, const Observed& observed) {
 
 // Returns false if the reload is refused. An apply waits a moment for members that are about to connect.
 bool Reloader::begin_loading(Time now, Reload& reload) {
-    if (reload.applies() && reload.role == Reload::Role::alone && reload.command.rollout.scope != dbus::Scope::local &&
-        cluster_.replica().is_catching_up()) {
+    if (reload.purpose != Reload::Purpose::plan && reload.role == Reload::Role::alone &&
+        reload.command.rollout.scope != dbus::Scope::local && cluster_.replica().is_catching_up()) {
         if (!reload.deadline) reload.deadline = now + kMemberWait;
         if (reload.deadline > now) return true;
     }
@@ -201,23 +207,29 @@ bool Reloader::begin_planning(Time now, Reload& reload) {
     }
     const bool coordinates = reload.role == Reload::Role::coordinator;
     if (coordinates && !rollouts_.begin(now, reload)) return false;
-    if (reload.part.revision != 0) cluster_.history().propose(reload.candidate->files.bundle->hash);
+    if (reload.applies() && reload.part.revision != 0) cluster_.history().propose(reload.candidate->files.bundle->hash);
     planner_.begin(now, reload);
     reload.stage = coordinates ? Reload::Stage::distributing : Reload::Stage::resolving;
     return true;
 }
 
-// Returns true if the request has ended.
-bool Reloader::decide(Time now, Reload& reload) {
-    if (!reload.applies()) {
-        rollouts_.reply(reload, plan_answer(reload.plan, reload.candidate->loaded.warnings, reload.reader));
-        return true;
-    }
+std::string Reloader::objection_to(Time now, const Reload& reload) const {
     auto why = rollouts_.lost_update(now, reload);
     if (why.empty()) why = rollouts_.objection_to_witness(reload);
     if (why.empty() && reload.plan.needs_force() && !reload.command.force)
-        why = reload.plan.guard + "; to do it anyway: lvsctl apply --force";
+        why = fmt::format("{}; to do it anyway: lvsctl {} --force", reload.plan.guard, reload.verb());
     if (why.empty() && reload.part.revision != 0) why = rollouts_.objection_to(reload);
+    return why;
+}
+
+// Returns true if the request has ended.
+bool Reloader::decide(Time now, Reload& reload) {
+    const auto why = objection_to(now, reload);
+    if (!reload.applies()) {
+        if (reload.command.force || reload.purpose == Reload::Purpose::rollback) reload.plan.advises_force = false;
+        rollouts_.end_dry_run(reload, why);
+        return true;
+    }
     if (!why.empty()) {
         refuse_reload(now, reload, {config::public_error(reload.command.path, why)}, refuse(ErrorName::guarded, why));
         return true;
@@ -241,7 +253,7 @@ void Reloader::refuse_reload(Time now, const Reload& reload, const std::vector<c
         cluster_.fall_behind(now, std::move(text), out_.effects());
     } else if (reload.applies()) {
         // Another file says nothing about the next reload or start.
-        if (reload.command.path == config_.path() && !reload.files)
+        if (reload.command.path == config_.path() && !reload.files && reload.command.draft.empty())
             last_attempt_.replace({now, text_for(Audience::everybody, why.front())});
         for (const auto& diagnostic : why) {
             auto event =
@@ -249,9 +261,10 @@ void Reloader::refuse_reload(Time now, const Reload& reload, const std::vector<c
             event.log_message = config::to_string(diagnostic);
             out_.emit(now, std::move(event));
         }
-        out_.emit(now, events::daemon_event(ev::reload_refused, Level::error,
-                                            "the configuration was refused, nothing was changed",
-                                            {{"errors", fmt::format("{}", why.size())}}));
+        out_.emit(now, by_user(events::daemon_event(ev::reload_refused, Level::error,
+                                                    "the configuration was refused, nothing was changed",
+                                                    {{"errors", fmt::format("{}", why.size())}}),
+                               reload.command.rollout.user));
     }
     rollouts_.reply(reload, std::move(answer));
 }
@@ -264,11 +277,14 @@ void Reloader::apply(Time now, Reload& reload) {
     const auto changes = reload.changes_text(config_);
     if (reload.role == Reload::Role::alone) rollouts_.record(now, reload, changes);
     commit(now, reload);
-    out_.emit(now, events::daemon_event(ev::reload, Level::notice, "configuration reloaded",
-                                        {{"generation", fmt::format("{}", config_.reloads())},
-                                         {"changes", changes},
-                                         {"routers", fmt::format("{}", engine_.config().routers.size())},
-                                         {"services", fmt::format("{}", engine_.config().services.size())}}));
+    auto event = events::daemon_event(ev::reload, Level::notice, "configuration reloaded",
+                                      {{"generation", fmt::format("{}", config_.reloads())},
+                                       {"changes", changes},
+                                       {"routers", fmt::format("{}", engine_.config().routers.size())},
+                                       {"services", fmt::format("{}", engine_.config().services.size())}});
+    if (reload.plan.needs_force() && reload.role != Reload::Role::follower) event.details.emplace_back("forced", "yes");
+    if (reload.number != 0) event.details.emplace_back("rollback", fmt::format("{}", reload.number));
+    out_.emit(now, by_user(std::move(event), reload.command.rollout.user));
     reload.plan.guard.clear();  // the guard did not apply, or was overridden
     rollouts_.reply(reload, plan_answer(reload.plan, reload.candidate->loaded.warnings, reload.reader));
 }
@@ -303,7 +319,8 @@ void Reloader::derive() {
 }
 
 bool Reloader::has_rollout() const {
-    return std::ranges::any_of(reloads_, [](const Reload& each) { return each.role != Reload::Role::alone; });
+    return std::ranges::any_of(reloads_,
+                               [](const Reload& each) { return each.applies() && each.role != Reload::Role::alone; });
 }
 
 Deadline Reloader::deadline() const {

@@ -29,9 +29,9 @@ public:
           rollouts_(config, cluster, tls, out) {}
 
     void start(Time now, ConfigLoaded loaded);  // the first configuration needs no plan
-    void queue(RequestId id, const dbus::Plan& command);
-    void queue(RequestId id, const dbus::Apply& command);
-    void queue(RequestId id, const dbus::Rollback& command);
+    void queue(RequestId id, const dbus::Plan& command, const std::string& user);
+    void queue(RequestId id, dbus::Apply command, const std::string& user);
+    void queue(RequestId id, dbus::Rollback command, const std::string& user);
 
     void on_signal();
     void on_loaded(ConfigLoaded loaded);
@@ -63,6 +63,7 @@ private:
     [[nodiscard]] bool advance(Time now, Reload& reload, const Observed& observed);
     [[nodiscard]] bool begin_loading(Time now, Reload& reload);
     [[nodiscard]] bool begin_planning(Time now, Reload& reload);
+    [[nodiscard]] std::string objection_to(Time now, const Reload& reload) const;  // empty: none
     [[nodiscard]] bool decide(Time now, Reload& reload);
     void begin_probing(Reload& reload);
     void refuse_reload(Time now, const Reload& reload, const std::vector<config::Diagnostic>& why, dbus::Answer answer);

@@ -91,7 +91,7 @@ std::string Rollouts::lost_update(Time now, const Reload& reload) const {
 
 bool Rollouts::choose_files(Time now, Reload& reload) {
     const auto& command = reload.command;
-    if (reload.role != Reload::Role::alone || !reload.applies()) return true;
+    if (reload.role != Reload::Role::alone || reload.purpose == Reload::Purpose::plan) return true;
     if (reload.purpose == Reload::Purpose::rollback) {
         const auto* entry = cluster_.history().find(now, reload.number);
         if (entry == nullptr) {
@@ -108,6 +108,8 @@ bool Rollouts::choose_files(Time now, Reload& reload) {
         if (cluster_.history().head(now)->revision.is_local && entry->revision.is_local)
             reload.command.rollout.scope = Scope::local;
     }
+    // No file has this text, so the next start would lose it.
+    const bool must_write = command.path == model::kStandardInput && command.rollout.scope != Scope::local;
     if (cluster_.replica().members().empty()) reload.command.rollout.scope = Scope::local;
     if (command.rollout.scope != Scope::local) {
         if (reload.purpose == Reload::Purpose::rollback)
@@ -115,13 +117,14 @@ bool Rollouts::choose_files(Time now, Reload& reload) {
         else if (!command.force)
             reload.base = cluster_.history().base(now);
     }
-    if (command.rollout.scope != Scope::local || reload.files || command.rollout.confirm_within != Duration{})
+    if (command.rollout.scope != Scope::local || reload.files || must_write ||
+        command.rollout.confirm_within != Duration{})
         reload.role = Reload::Role::coordinator;
     return true;
 }
 
 ReadConfig Rollouts::read_request(const Reload& reload) const {
-    ReadConfig out{reload.command.path, reload.files, std::nullopt};
+    ReadConfig out{reload.command.path, reload.files, std::nullopt, reload.command.draft};
     if (reload.role != Reload::Role::coordinator && reload.role != Reload::Role::participant) return out;
     out.known = cluster_.history().distributed();
     const auto& former = reload.role == Reload::Role::coordinator ? config_.files().texts : reload.part.former;
@@ -135,10 +138,11 @@ bool Rollouts::begin(Time now, Reload& reload) {
     const auto& command = reload.command;
     const auto members =
         command.rollout.scope == Scope::local ? std::vector<cluster::MemberStatus>() : cluster_.replica().members();
-    if (const auto absent = absentees_text(members); !absent.empty() && command.rollout.scope != Scope::partial) {
-        reply(reload, refuse(ErrorName::unreachable,
-                             absent + "nothing was changed. With --partial lvsd goes on, and a member "
-                                      "catches up when it returns; --local changes only this director"));
+    const auto absent = command.rollout.scope == Scope::partial ? "" : absentees_text(members);
+    const std::string remedy =
+        "With --partial lvsd goes on, and a member catches up when it returns; --local changes only this director";
+    if (!absent.empty() && reload.applies()) {
+        reply(reload, refuse(ErrorName::unreachable, absent + "nothing was changed. " + remedy));
         return false;
     }
     auto revision =
@@ -147,12 +151,19 @@ bool Rollouts::begin(Time now, Reload& reload) {
     revision.is_local = members.empty();
     if (command.force && reload.purpose == Reload::Purpose::apply)
         revision.lineage = cluster_.branches().merged_heads(now);
-    tls_.offer(now, reload.candidate->files.certificates);
+    if (reload.applies()) tls_.offer(now, reload.candidate->files.certificates);
     reload.part = {cluster_.replica().id(), cluster_.replica().epoch(cluster_.replica().id()), revision.id,
                    now + kLongestRollout};
-    cluster::Prepare prepare{std::move(revision), reload.candidate->files.bundle, command.force, config_.files().texts,
-                             reload.base};
+    cluster::Prepare prepare{std::move(revision),
+                             reload.candidate->files.bundle,
+                             command.force,
+                             config_.files().texts,
+                             reload.base,
+                             !reload.applies(),
+                             reload.purpose == Reload::Purpose::rollback};
     rollouts_.push_back({cluster::Rollout(now, cluster_.replica(), std::move(prepare), members), *reload.id});
+    if (!absent.empty())
+        rollouts_.back().refusals.push_back({cluster_.replica().name(), absent + "nothing would change. " + remedy});
     reload.id.reset();
     return true;
 }
@@ -171,7 +182,11 @@ void Rollouts::update(Time now, const std::deque<Reload>& reloads) {
         });
         if (!each.rollout.has_ended() || is_open) return false;
         const auto& failure = each.rollout.failure();
-        if (failure.empty()) {
+        if (each.rollout.is_dry_run() && !each.own.error) {
+            for (const auto& director : each.rollout.directors())
+                if (!director.plan.refusal.empty()) each.refusals.push_back({director.name, director.plan.refusal});
+            out_.add(Reply{each.id, dry_run_answer(rollout_answer(each.own, each.rollout), each.refusals)});
+        } else if (failure.empty() && !each.rollout.is_dry_run()) {
             out_.add(Reply{each.id, rollout_answer(each.own, each.rollout)});
         } else if (each.own.error) {
             out_.add(Reply{each.id, std::move(each.own)});
@@ -181,7 +196,7 @@ void Rollouts::update(Time now, const std::deque<Reload>& reloads) {
                 ev::reload_refused, Level::error,
                 "an apply has failed, and the journal says why; all directors keep the former configuration");
             event.log_message = text;  // the refusal of another director may quote the file
-            out_.emit(now, std::move(event));
+            out_.emit(now, by_user(std::move(event), each.rollout.revision().user));
             out_.add(Reply{each.id, refuse(ErrorName::refused, text)});
         }
         return true;
@@ -213,6 +228,9 @@ Reload Rollouts::reload_for(Time now, cluster::DirectorId from, cluster::Prepare
                   .part = {from, cluster_.replica().epoch(from), prepare.revision.id, now + kLongestRollout,
                            std::move(prepare.former)}};
     reload.command.rollout.confirm_within = prepare.revision.confirm_within;
+    reload.command.rollout.user = prepare.revision.user;
+    reload.command.rollout.is_dry_run = prepare.is_dry_run;
+    if (prepare.is_rollback) reload.purpose = Reload::Purpose::rollback;
     return reload;
 }
 
@@ -220,6 +238,7 @@ Reload Rollouts::reload_for(Time now, cluster::DirectorId from, cluster::Prepare
 bool Rollouts::has_left(Time now, Reload& reload) const {
     auto& part = reload.part;
     if (part.revision == 0) return false;
+    if (!reload.applies() && reload.role == Reload::Role::coordinator) return false;  // the answer needs its plan
     part.is_finished |= cluster_.replica().epoch(part.coordinator) != part.epoch || now >= part.expires;
     return part.is_finished && reload.stage != Reload::Stage::probing &&
            (reload.stage != Reload::Stage::loading || reload.candidate);
@@ -233,7 +252,8 @@ std::string Rollouts::objection_to_witness(const Reload& reload) const {
     if (absentees.empty()) return {};
     return absentees +
            "so a change of the witness can give two masters or none. Make sure that the absent directors "
-           "are switched off, and then run: lvsctl apply --partial --force";
+           "are switched off, and then run: lvsctl " +
+           reload.verb() + " --partial --force";
 }
 
 // Why this director refuses the files of a rollout, although they are valid. Empty: it does not.
@@ -242,7 +262,9 @@ std::string Rollouts::objection_to(const Reload& reload) const {
     const auto& next = reload.next(config_).cluster;
     const auto& name = next.name;
     const bool may_lapse = reload.command.rollout.confirm_within != Duration{};
-    const bool may_write_later = reload.command.force || (may_lapse && reload.role == Reload::Role::participant);
+    // A full disk must not stop the way back.
+    const bool may_write_later = reload.command.force || reload.purpose == Reload::Purpose::rollback ||
+                                 (may_lapse && reload.role == Reload::Role::participant);
     if (!disk.error.empty() && !may_write_later)
         return "cannot " + disk.error +
                "; with --force lvsd writes the files later, and `systemctl reload lvsd` writes no file";
@@ -259,15 +281,50 @@ std::string Rollouts::objection_to(const Reload& reload) const {
             next.key_file == config_.files().cluster.key_file ? "another member" : key_place(config_.files().cluster));
     if (reload.command.force) return {};
     if (has_others && !reload.self_check_error.empty())
-        return fmt::format("{} could not balance traffic afterwards: {}; to do it anyway: lvsctl apply --force",
-                           cluster_.replica().name(), reload.self_check_error);
+        return fmt::format("{} could not balance traffic afterwards: {}; to do it anyway: lvsctl {} --force",
+                           cluster_.replica().name(), reload.self_check_error, reload.verb());
     if (disk.edited.empty()) return {};
     const bool is_here = reload.role == Reload::Role::coordinator;
     return fmt::format(
-        "{} {}. To replace it anyway, with a copy in the state directory: lvsctl apply --force",
+        "{} {}. To replace it anyway, with a copy in the state directory: lvsctl {} --force",
         fmt::join(disk.edited, ", "),
         is_here ? "has changes that are not in force, and the apply would replace it"
-                : "was edited by hand there, and the apply would replace it; put what differs into [director.NAME]");
+                : "was edited by hand there, and the apply would replace it; put what differs into [director.NAME]",
+        reload.verb());
+}
+
+std::vector<std::string> Rollouts::notes_on(const Reload& reload) const {
+    std::vector<std::string> notes;
+    if (reload.role == Reload::Role::coordinator)
+        notes = cluster_.unknown_directors(reload.candidate->files);
+    else
+        notes = engine::warnings(reload.plan);
+    if (!reload.candidate->disk.error.empty()) notes.push_back("cannot " + reload.candidate->disk.error);
+    if (reload.purpose == Reload::Purpose::rollback && reload.command.rollout.scope == Scope::local &&
+        !cluster_.replica().members().empty())
+        notes.emplace_back(!reload.applies()
+                               ? "only this director would go back"
+                               : "only this director has gone back; lvsctl apply gives its files to the others");
+    for (const auto& path : reload.candidate->disk.edited)
+        notes.push_back(path +
+                        (reload.applies()
+                             ? " was edited by hand, and is replaced; `replaced` in the state directory has a copy"
+                             : " was edited by hand"));
+    return notes;
+}
+
+void Rollouts::end_dry_run(const Reload& reload, const std::string& objection) {
+    const auto plan = plan_answer(reload.plan, reload.candidate->loaded.warnings, reload.reader);
+    if (reload.part.revision == 0) {
+        std::vector<Refusal> refusals;
+        if (!objection.empty()) refusals.push_back({cluster_.replica().name(), objection});
+        return reply(reload, dry_run_answer(plan, refusals));
+    }
+    cluster::Vote vote{.revision = reload.part.revision, .refusal = objection, .changes = !reload.plan.empty()};
+    if (objection.empty()) vote.notes = notes_on(reload);
+    cluster_.replica().send(reload.part.coordinator, std::move(vote));
+    for (auto& each : rollouts_)
+        if (each.rollout.revision().id == reload.part.revision) each.own = plan;
 }
 
 // The state directory must first know that the files may be on the disk without being committed.
@@ -290,17 +347,7 @@ bool Rollouts::accept(Time now, Reload& reload) {
                        .cannot_write = !reload.candidate->disk.error.empty()};
     for (const auto& router : engine_.config().routers)
         vote.masters += engine_.is_master(router.name, Family::ipv4) || engine_.is_master(router.name, Family::ipv6);
-    if (reload.role == Reload::Role::coordinator)
-        vote.notes = cluster_.unknown_directors(reload.candidate->files);
-    else
-        vote.notes = engine::warnings(reload.plan);
-    if (vote.cannot_write) vote.notes.push_back("cannot " + reload.candidate->disk.error);
-    if (reload.purpose == Reload::Purpose::rollback && reload.command.rollout.scope == Scope::local &&
-        !cluster_.replica().members().empty())
-        vote.notes.emplace_back("only this director has gone back; lvsctl apply gives its files to the others");
-    for (const auto& path : reload.candidate->disk.edited)
-        vote.notes.push_back(path +
-                             " was edited by hand, and is replaced; `replaced` in the state directory has a copy");
+    vote.notes = notes_on(reload);
     cluster_.replica().send(reload.part.coordinator, std::move(vote));
     cluster_.set_replaceable(reload.role == Reload::Role::coordinator ? config_.files().texts : reload.part.former);
     reload.stage = Reload::Stage::accepted;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "lvsd/cluster/rollout.hpp"
+#include "lvsd/director/commands/replies.hpp"
 #include "lvsd/director/reload/reload.hpp"
 #include "lvsd/director/tls/tls_agent.hpp"
 
@@ -43,13 +44,16 @@ public:
     [[nodiscard]] bool has_left(Time now, Reload& reload) const;
     [[nodiscard]] std::string objection_to(const Reload& reload) const;
     [[nodiscard]] bool accept(Time now, Reload& reload);  // true: it has ended
+    void end_dry_run(const Reload& reload, const std::string& objection);
 
 private:
     struct Coordinated {
         cluster::Rollout rollout;
         RequestId id{};
-        dbus::Answer own{};  // this director's plan or refusal
+        dbus::Answer own{};               // this director's plan or refusal
+        std::vector<Refusal> refusals{};  // in a dry run
     };
+    [[nodiscard]] std::vector<std::string> notes_on(const Reload& reload) const;
     void send_vote(const Reload& reload, dbus::Answer answer);
 
     const RunningConfig& config_;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/base/messages.hpp"
 #include "lvsd/director/commands/replies.hpp"
 
 namespace lvs::director {
@@ -27,7 +28,7 @@ CertificateFiles TlsAgent::preview(const CertificateFiles& candidate, MissingFil
     return tls_.preview(cluster_.replica().shared(), candidate, missing);
 }
 
-void TlsAgent::run(Time /*now*/, const Call& call, const dbus::RenewCertificates& command) {
+void TlsAgent::run(Time now, const Call& call, const dbus::RenewCertificates& command) {
     if (!tls_.facts().reaches_master())
         return out_.refuse(call.id, ErrorName::unreachable,
                            "this director is no master and reaches no other member; run the command on the master");
@@ -36,6 +37,9 @@ void TlsAgent::run(Time /*now*/, const Call& call, const dbus::RenewCertificates
         return out_.refuse(call.id, ErrorName::invalid_argument,
                            "lvsd orders no certificate" + (command.host.empty() ? "" : " for " + command.host) +
                                "; `lvsctl certificates` lists those by ACME. To renew a file, replace it");
+    out_.emit(
+        now, events::daemon_event(ev::cluster, Level::notice,
+                                  "a renewal is requested for " + (command.host.empty() ? "all hosts" : command.host)));
     out_.add(Reply{call.id, renewal_answer(hosts)});
 }
 

@@ -82,7 +82,9 @@ def test_a_file_that_hangs_delays_only_its_reload(master):
     """A pipe stands for a network file system that does not answer."""
     pipe = master.node.directory / "slow.toml"
     os.mkfifo(pipe)
-    reload = master.node.start("apply", ["lvsctl", "--socket", master.socket, "apply", pipe])
+    draft = pipe.with_name("draft.toml")
+    draft.write_text(f'include = ["{pipe}"]\n')  # lvsd itself reads an absolute pattern
+    reload = master.node.start("apply", ["lvsctl", "--socket", master.socket, "apply", draft])
     with open(wait_for(lambda: os.open(pipe, os.O_WRONLY | os.O_NONBLOCK), SOON, "lvsd reads the file"), "w"):
         assert master.status()["daemon"]["config"]["generation"] == 2 and reload.popen.poll() is None
         assert reload.popen.wait(60) != 0 and "could not be read in 20s" in reload.output()

@@ -228,7 +228,8 @@ def test_a_successor_with_another_table_does_not_keep_the_old_one(cluster):
     director = leased(node, "1h", ANNOUNCE.replace("112", "113"))
     wait_for(lambda: signals(node) == {}, 20, "the old table is empty")
     assert VIP in node.run(["ip", "route", "show", "table", "113"]).stdout
-    director.accept("")
+    director.config.write_text("")
+    director.node.run(["lvsctl", "--socket", director.socket, "apply", "--force"])
     wait_for(lambda: not wardens(node), 10, "without a table, a proxy and checks there is nothing to guard")
 
 

@@ -138,7 +138,7 @@ def test_the_state_in_force_comes_back_and_a_stranger_becomes_a_clone(make_clust
     text = (f'[virtual_service.s]\naddress = "127.0.0.1:443"\ncertificates = ["{self_signed(tmp_path / "a.pem", "DNS:a.test")}"]\n'
             'routes = [{ servers = ["10.9.0.1:80"] }]\n')
     first, second = make_members([cluster["d1"], cluster["d2"]], text)
-    first.lvsctl("maintenance", "10.9.0.1:80")
+    first.lvsctl("maintenance", "--force", "10.9.0.1:80")
     first.config.write_text("half of an edit")
     assert "not in force" in first.lvsctl("backup", archive).stdout
     assert "stop it first" in first.refusal("restore", "--force", archive)

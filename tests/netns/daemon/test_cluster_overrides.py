@@ -86,9 +86,9 @@ def test_after_a_partition_all_agree_and_no_drain_is_lost(rig):
     first, second = rig.members()
     first.lvsctl("disable", f"web/{S2}")
     cut(second)
-    first.lvsctl("drain", f"web/{S1}")
-    for action in ("drain", "undrain"):  # later, and without knowing of the first drain
-        second.lvsctl(action, f"web/{S1}")
+    first.lvsctl("drain", "--force", f"web/{S1}")
+    for action in (["drain", "--force"], ["undrain"]):  # later, and without knowing of the first drain
+        second.lvsctl(*action, f"web/{S1}")
     second.lvsctl("enable", f"web/{S2}")
     cut(second, "-D")
     for member in (first, second):

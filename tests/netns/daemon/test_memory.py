@@ -40,7 +40,7 @@ def test_memory_grows_little_when_the_ring_of_events_is_full(make_cluster):
         member = members[(weight := next(weights)) % 2]
         self_signed(certificate, f"DNS:{HOST}")
         member.config.write_text(config(certificate, weight))
-        for words in (["apply"], ["rollback"], ["drain", SERVER], ["undrain", SERVER]):
+        for words in (["apply"], ["rollback"], ["drain", "--force", SERVER], ["undrain", SERVER]):
             member.lvsctl(*words)
 
     while min(member.log().count("\n") for member in members) < RING:

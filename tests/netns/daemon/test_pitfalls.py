@@ -55,7 +55,7 @@ def test_a_drain_of_the_last_server_has_a_warning(make_cluster):
     director = Member(make_cluster(NETWORK)["d1"], config().replace(f'"{SERVER}"', f'"{SERVER}", "{other}"')).start()
     assert director.lvsctl("drain", other).stderr == ""
     for verb in ("drain", "disable", "maintenance"):
-        assert "no server of web is up now" in director.lvsctl(verb, SERVER).stderr
+        assert "no server of web is up now" in director.lvsctl(verb, SERVER, "--force").stderr
         assert director.lvsctl("enable", SERVER).stderr == ""
 
 

@@ -205,7 +205,7 @@ def test_a_start_does_not_finish_a_write_that_a_reload_has_overtaken(cluster):
     shop.write_text('[virtual_service.shop]\naddress = "127.0.0.1:80"\nroutes = [{ respond = 200 }]\n')
     alone.accept('include = ["*.conf"]  # with the shop\n')
     alone.node.run(["nsenter", "--mount", "--target", alone.process.pid, "mount", "--bind", shop, shop])
-    alone.node.start("rollback", ["lvsctl", "--socket", alone.socket, "rollback"])
+    alone.node.start("rollback", ["lvsctl", "--socket", alone.socket, "rollback", "--force"])
     wait_for(lambda: "cannot remove" in alone.log(), 20, "the write stops after its first file")
     alone.lvsctl("reload")
     wait_for(lambda: not (alone.state / "unfinished-write").exists(), 20, "the reload is stored")

@@ -165,7 +165,7 @@ def test_a_rename_keeps_the_role_and_the_hold(node):
 
 def test_an_override_follows_its_service_through_a_swap_of_names(director):
     director.accept(service() + service("other", 8081))
-    ctl(director, "maintenance", f"web/{SERVER}")
+    ctl(director, "maintenance", "--force", f"web/{SERVER}")
     director.config.write_text(service("other") + service("web", 8081))
     director.restart()
     director.wait_servers("web", {SERVER: "up"})
@@ -173,7 +173,7 @@ def test_an_override_follows_its_service_through_a_swap_of_names(director):
 
 
 def test_a_cut_state_file_keeps_its_lines_and_raises_an_alert(director):
-    ctl(director, "maintenance", f"web/{SERVER}")
+    ctl(director, "maintenance", "--force", f"web/{SERVER}")
     director.stop()
     file = director.state / "handoff"
     os.truncate(file, file.stat().st_size - 3)
@@ -188,7 +188,7 @@ def test_a_cut_state_file_keeps_its_lines_and_raises_an_alert(director):
 def test_an_unwritable_state_is_written_when_it_can_be(director):
     obstacle = director.state / "handoff.new"
     wait_for(lambda: obstacle.mkdir() is None, 20, "no write is under way")
-    ctl(director, "maintenance", f"web/{SERVER}")
+    ctl(director, "maintenance", "--force", f"web/{SERVER}")
     wait_for(lambda: "state-file" in alerts(director), 20, "the alert")
     director.restart().wait_servers("web", {SERVER: "maintenance"})
     obstacle.rmdir()
@@ -203,7 +203,7 @@ def test_an_unwritable_state_outlives_a_restart_without_a_lease(director, end):
     with open_request(director):  # so the state directory does not know the proxy that has it
         director.config.write_text('[global]\nrestart_lease = "0s"\n' + service())
         director.restart().wait_servers("web", {SERVER: "up"})
-        ctl(director, "maintenance", f"web/{SERVER}")
+        ctl(director, "maintenance", "--force", f"web/{SERVER}")
         director.process.stop(end)
         director.start().wait_servers("web", {SERVER: "maintenance"})
         assert director.stop() == 0
@@ -212,7 +212,7 @@ def test_an_unwritable_state_outlives_a_restart_without_a_lease(director, end):
 
 
 def test_a_spare_state_counts_only_where_no_other_user_can_write(director):
-    ctl(director, "maintenance", f"web/{SERVER}")
+    ctl(director, "maintenance", "--force", f"web/{SERVER}")
     director.stop()
     text = (director.state / "handoff").read_text()
     for mode, state in ((0o1777, "up"), (0o755, "maintenance")):
@@ -233,7 +233,7 @@ def test_a_pipe_in_place_of_the_state_file_is_replaced(node, server):
 
 
 def test_a_removed_state_directory_is_written_again_at_a_stop(director):
-    ctl(director, "maintenance", f"web/{SERVER}")
+    ctl(director, "maintenance", "--force", f"web/{SERVER}")
     shutil.rmtree(director.state)
     director.stop()
     director.start().wait_servers("web", {SERVER: "maintenance"})
@@ -241,7 +241,7 @@ def test_a_removed_state_directory_is_written_again_at_a_stop(director):
 
 @pytest.mark.parametrize("damage", [shutil.rmtree, lambda state: (state / "handoff").write_text("x")], ids=["removed", "changed"])
 def test_a_state_that_another_program_destroys_is_written_again(director, damage):
-    ctl(director, "maintenance", f"web/{SERVER}")
+    ctl(director, "maintenance", "--force", f"web/{SERVER}")
     damage(director.state)
     wait_for(lambda: "maintenance" in (director.state / "handoff").read_text(), 20, "it is stored again")
 
@@ -267,7 +267,7 @@ def test_a_service_or_route_whose_servers_have_no_weight_raises_an_alert(directo
     def shown():
         return [alert["summary"] for alert in director.status()["daemon"]["alerts"]]
 
-    ctl(director, "weight", f"web/{SERVER}", "0")
+    ctl(director, "weight", "--force", f"web/{SERVER}", "0")
     wait_for(lambda: shown() == ["service web has no server for its clients"], 20, "the alert")
     director.accept(service().replace("routes = [", 'routes = [{ servers = ["127.0.0.2:80"] }, ').replace('"tcp"', '"tcp", address = "127.0.0.1", port = 8001'))
     wait_for(lambda: shown() == ["service web has no server for the clients of example.org"], 20, "the route's alert")
@@ -296,7 +296,7 @@ def test_requests_that_move_to_a_dead_route_need_force(director, routes, tmp_pat
 def test_a_rename_keeps_the_count_of_connections(director):
     with open_request(director):
         director.accept(service("www"))
-        ctl(director, "drain", f"www/{SERVER}")
+        ctl(director, "drain", "--force", f"www/{SERVER}")
         wait_for(lambda: "1 connections left" in director.status()["services"][0]["servers"][0]["reason"], 20, "it counts")
 
 
@@ -311,7 +311,7 @@ def test_a_drain_counts_the_requests_from_before_a_removal(director, server, bet
             director.config.write_text(text)
             assert ctl(director, "apply", "--force").returncode == 0
         director.wait_servers("web", {SERVER: "up"})
-        ctl(director, "drain", f"web/{SERVER}")
+        ctl(director, "drain", "--force", f"web/{SERVER}")
         wait_for(lambda: "1 connections left" in reason(), 20, "it counts")
         server.close()
         wait_for(lambda: reason().startswith("drained"), 20, "the request has ended")
@@ -320,7 +320,7 @@ def test_a_drain_counts_the_requests_from_before_a_removal(director, server, bet
 def test_a_former_proxy_delays_a_drain_and_ends_with_a_stop(director):
     with open_request(director) as client:
         director.restart().wait_servers("web", {SERVER: "up"})
-        ctl(director, "drain", f"web/{SERVER}")
+        ctl(director, "drain", "--force", f"web/{SERVER}")
         assert "they are not counted" in director.status()["services"][0]["servers"][0]["reason"]
         assert director.process.stop(signal.SIGTERM) == 0
         client.settimeout(20)

@@ -241,7 +241,7 @@ def test_requests_that_wait_across_a_restart_get_only_servers_in_use(site, event
     if event == "failure":
         site.set_health(False)
     if event == "drain":
-        site.node.run(["lvsctl", "--socket", site.director.socket, "drain", "127.0.0.1:8000"])
+        site.node.run(["lvsctl", "--socket", site.director.socket, "drain", "--force", "127.0.0.1:8000"])
     site.wait_queues(waiting=1 if event == "nothing" else 0)
     site.release.set()
     assert Counter(client.result().status for client in clients) == ({200: 6} if event == "nothing" else {200: 1, 503: 5})

@@ -110,7 +110,7 @@ def test_a_cookie_keeps_the_server_until_it_leaves(cluster):
     restart_processes(director)
     assert names() == {other}
     for address in (S1, S2):
-        lvsctl(director, "disable", f"site/{address}:8080")
+        lvsctl(director, "disable", "--force", f"site/{address}:8080")
     wait_for(lambda: curl(cluster, "-w", "%{http_code} %{content_type}", f"http://{VIP}/").stdout ==
              "<h1>\nSoon</h1>503 text/html; charset=utf-8", 20, "clients get the maintenance page")
 
@@ -126,7 +126,7 @@ def test_requests_wait_for_a_server_at_its_limit(cluster):
         each.sendall(b"GET /slow/100 HTTP/1.1\r\nHost: a\r\n\r\n")
     wait_for(lambda: director.status()["services"][0]["servers"][0]["active_connections"] == 3, 20, "all places are taken")
     assert get(cluster, "a").startswith("503 ")
-    lvsctl(director, "drain", f"site/{S1}:8080")
+    lvsctl(director, "drain", "--force", f"site/{S1}:8080")
     wait_for(lambda: "3 connections left" in lvsctl(director, "status", "--json"), 20, "the drain waits for them")
     restart_processes(director)
     wait_for(lambda: "drained" in lvsctl(director, "status", "--json"), 20, "the drain has ended")

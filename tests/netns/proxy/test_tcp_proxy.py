@@ -252,7 +252,7 @@ def test_sessions_end_when_their_server_is_taken_out(rig):
     held = rig.sessions(2)
     director.accept(config('drain_timeout = "0s"', [S2]))
     assert_reset(*held["s1"])
-    rig.lvsctl("drain", f"{S2}:5432", "--timeout", "200ms")
+    rig.lvsctl("drain", "--force", f"{S2}:5432", "--timeout", "200ms")
     assert_reset(*held["s2"])
     rig.lvsctl("enable", f"{S2}:5432")
     director.accept(config('stream_timeout = "1s"', [S2]))

@@ -26,7 +26,7 @@ COMMANDS = {"status", "health", "top", "services", "servers", "routers", "checks
             "undrain", "reinstate", "enable", "disable", "maintenance", "failover", "hold", "release", "weight", "config", "import", "version",
             "leave", "return", "switchover", "certificates", "cluster", "confirm", "history", "rollback", "server",
             "reload", "takeover", "backup", "restore"}
-GLOBAL = {"--socket", "--system", "--no-pager"}
+GLOBAL = {"--host", "--socket", "--system", "--no-pager"}
 
 BASH = """
 source {file}

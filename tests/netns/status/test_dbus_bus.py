@@ -272,7 +272,7 @@ def test_everybody_may_read_and_only_that(start_demo):
     assert refused.returncode != 0 and "Access denied" in refused.stderr, refused.stderr
     passed = demo.run("busctl", "--system", "call", NAME, BASE, f"{NAME}.Manager", "Reload")
     assert "lvsd is starting" in passed.stderr, passed.stderr  # root gets through; the demo has nothing to reload
-    for words in (["apply"], ["drain", "10.0.0.1"], ["plan", "/etc/shadow"]):
+    for words in (["apply"], ["server", "add", "web/10.0.0.1:80"], ["plan", "/etc/passwd"], ["history", "1"]):
         by_socket = demo.run(program("lvsctl"), "--socket", str(demo.socket), *words, **as_nobody)
         assert by_socket.returncode == 1 and "Only root" in by_socket.stderr, by_socket.stderr
     own = demo.run("busctl", "--system", "call", "org.freedesktop.DBus", "/", "org.freedesktop.DBus", "RequestName",

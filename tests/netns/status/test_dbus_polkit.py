@@ -77,8 +77,8 @@ def bus(directory, machine):  # noqa: F811
 
 
 @pytest.fixture
-def demo(directory, bus):  # noqa: F811
-    demo = Demo(directory, bus)
+def demo(directory, machine, bus):  # noqa: F811
+    demo = Demo(directory, bus, prefix=machine.enter())
     demo.expect("name yes")
     yield demo
     demo.stop()
@@ -210,3 +210,41 @@ def test_a_rule_holds_on_the_bus_and_on_the_socket(make_cluster, directory, mach
     node.start("lvsd", start)
     wait_for(lambda: lvsctl(private, "apply", 0).returncode == 0, DEADLINE, "root needs no bus")
     assert "lvsd is not on the system bus" in lvsctl(private, "apply").stderr
+
+
+@pytest.mark.parametrize("has_polkit", [True, False])
+def test_may_drain_allows_the_drains_of_one_service_and_nothing_else(make_cluster, directory, machine, bus, demo,  # noqa: F811
+                                                                     has_polkit, request):
+    if has_polkit:
+        request.getfixturevalue("polkit")
+    demo.process.kill()
+    node = make_cluster(topology.dr(directors=1, servers=0, clients=1))["d1"]
+    config, socket = directory / "lvsd.toml", directory / "real.sock"
+    program = shutil.copy(shutil.which("lvsctl"), directory)
+    other = SITE.replace("site", "other").replace("8080", "8081")
+    config.write_text(other + SITE)
+    node.start("lvsd", machine.enter("env", f"DBUS_SYSTEM_BUS_ADDRESS={bus.address}", "lvsd", "--config", config, "--socket", socket,
+                                     "--state-dir", directory / "state"))
+    one, two = "site/127.0.0.1:8001", "site/127.0.0.1:8002"
+
+    def lvsctl(words, who=ULF):
+        return demo.run("env", "SUDO_USER=alice", program, *way.split(), *words.split(), user=who, group=who, extra_groups=[])
+
+    for way, name in ((f"--socket {socket}", "ulf"), ("--system", "@ulf")):
+        config.write_text(other + SITE + 'may_drain = ["alice", "@lvsd"]')
+        wait_for(lambda: lvsctl("apply", 0).returncode == 0, DEADLINE, "lvsd takes commands")
+        assert "`may_drain` of the service site does not name ulf" in lvsctl(f"drain {one}").stderr
+        config.write_text(other + SITE + f'may_drain = ["{name}"]')
+        assert lvsctl("apply", 0).returncode == 0
+        for words in ("drain other/127.0.0.1:8001", "drain 127.0.0.1:8001", f"drain {one} --force", f"drain {one} --local",
+                      f"disable {one}", f"weight {one} 0", f"reinstate {one}", "server add site/127.0.0.1:8003", "apply",
+                      f"apply --dry-run {config}", "rollback", "history 1", "hold web"):
+            done = lvsctl(words)
+            assert done.returncode == 1 and "root" in done.stderr, (way, words)
+        assert lvsctl(f"drain {one} --wait --reason by-{name}").returncode == 0
+        assert f"user=ulf (for alice) reason=by-{name}" in lvsctl("watch --no-follow --last 50").stdout
+        assert "would have no server" in lvsctl(f"drain {two}").stderr
+        assert lvsctl(f"undrain {one}").returncode == 0
+        assert lvsctl(f"maintenance {one}", 0).returncode == 0
+        assert all("has the override `maintenance`" in lvsctl(f"{verb} {one}").stderr for verb in ("drain", "undrain"))
+        assert lvsctl(f"enable {one}", 0).returncode == 0

@@ -142,7 +142,8 @@ def test_the_last_line_of_a_stream_has_the_error(director):
 def test_a_repeated_command_changes_nothing(director):
     assert_changes_once(director, f"drain {SERVER} --wait --timeout 1h")
     assert not changed(director, f"drain {SERVER} --timeout 2h"), "it is drained"
-    assert_changes_once(director, f"drain {SERVER} --reason deploy", f"undrain {SERVER}", "maintenance 127.0.0.1", "disable 127.0.0.1",
+    assert_changes_once(director, f"drain {SERVER} --reason deploy", f"undrain {SERVER}", "maintenance 127.0.0.1 --force",
+                        "disable 127.0.0.1",
                         f"enable {SERVER}", "enable 127.0.0.1", f"weight {SERVER} 5", f"weight {SERVER} 6", f"weight {SERVER} reset",
                         f"server add {ADDED}", f"server add {ADDED} --weight 3", "leave --force", "return", "hold", "release")
     assert changed(director, f"disable {SERVER} --for 1h") and changed(director, f"disable {SERVER} --for 2h")

@@ -22,7 +22,7 @@ servers = ["127.0.0.1:11"]
 def test_a_large_terminal_has_routes_events_and_history(make_cluster):
     director = Member(make_cluster(topology.dr(directors=1, servers=0, clients=0))["d1"], CONFIG).start()
     director.lvsctl("drain", "shop/127.0.0.1:10", "--reason", "new disk")
-    director.lvsctl("drain", "db/127.0.0.1:11", "--reason", "vacuum")
+    director.lvsctl("drain", "--force", "db/127.0.0.1:11", "--reason", "vacuum")
     with Terminal(["lvsctl", "--socket", director.socket, "top"]) as top:
         assert not re.search("ROUTE|EVENT|CONFIGURATION", top.shows("shop", "q quit"))
         top.resize(200, 50)

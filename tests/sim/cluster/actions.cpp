@@ -121,6 +121,7 @@ void World::run(const std::vector<Action>& actions) {
     for (auto& host : hosts)
         check_transitions(host);
     check_same_choices();
+    if (focus_ % 2 == 1) try_changes();
     if (focus_ % 4 == 0) block_services(hosts.front());
     if (auto& host = hosts.front(); host.had_refusal()) {  // a stop must not leave a refused service
         host.refused = server_address(1);
@@ -413,6 +414,7 @@ void World::command_server(Host& host, Random random) {
     const auto& [action, mode] = pick(random, kCommands);
     const auto name = name_of(service, server);
     dbus::OverrideServer command{service.name + "/" + name.second, action, 3};
+    command.force = true;  // changes.cpp tries the guard
     if (random.chance(20)) command.timeout = 5s;
     if (random.chance(20) || command.action == ServerAction::weight) command.expires = 10s;
     // Under its host name, the server can get any of these addresses.

@@ -79,10 +79,10 @@ void Daemon::handle(Input input) {
     if (director_->is_due()) wake();
 }
 
-void Daemon::command(dbus::Command command, OnReply on_reply) {
+void Daemon::command(dbus::Command command, OnReply on_reply, dbus::Caller caller) {
     const RequestId id{++requests_};
     callers_.emplace(id, std::move(on_reply));
-    handle(Request{id, std::move(command)});
+    handle(Request{id, std::move(command), {}, std::move(caller)});
     after(200s, [this, id] {
         if (callers_.contains(id)) world_.fail(host_, "a command got no reply");
     });

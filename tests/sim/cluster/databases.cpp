@@ -182,7 +182,8 @@ void Database::fail_over(Random& random) {
 void Database::fail_over_to_unused(Random& random) {
     const auto next = pick_replica(random);
     const auto order = [&](dbus::ServerAction action) {
-        world_.hosts.front().daemon->command(dbus::OverrideServer{to_string(database_at(next)), action});
+        world_.hosts.front().daemon->command(
+            dbus::OverrideServer{.target = to_string(database_at(next)), .action = action, .force = true});
     };
     world_.say(nullptr, "the primary dies; next, in maintenance: " + to_string(database_at(next)));
     order(dbus::ServerAction::maintenance);

@@ -138,14 +138,14 @@ void World::command_cluster(Action::Kind kind, Host& host, Random& random) {
         say(nullptr, (adds ? "add " : "remove ") + target);
         forget_overrides([&address](const ServerName& name) { return name.second == to_string(address) + ":80"; });
         if (adds) return host.daemon->command(dbus::AddServer{target});
-        return host.daemon->command(dbus::RemoveServer{target});
+        return host.daemon->command(dbus::RemoveServer{target, true});
     }
     if (!uses_rollouts) return;
     unconfirmed_.clear();
     served_.clear();
     last_apply_ = 0;
     ++open_applies_;
-    dbus::Command command = dbus::Rollback{.rollout = {.scope = Scope::partial, .user = "rollback"}};
+    dbus::Command command = dbus::Rollback{.rollout = {.scope = Scope::partial, .user = "rollback"}, .force = true};
     if (kind == Action::Kind::confirm) command = dbus::Confirm{};
     host.daemon->command(command, [this](const dbus::Answer&) { --open_applies_; });
 }

@@ -116,7 +116,7 @@ void World::roll_back_apart(Host& host) {
     had_partition_ = is_partitioned = may_fork_ = true;
     on_partition();
     wait(15s);
-    host.daemon->command(dbus::Rollback{.rollout = {.scope = dbus::Scope::partial, .user = "rollback"}});
+    host.daemon->command(dbus::Rollback{.rollout = {.scope = dbus::Scope::partial, .user = "rollback"}, .force = true});
     wait(10s);
     is_partitioned = false;
     on_partition();

@@ -244,7 +244,7 @@ public:
     Daemon(World& world, Host& host);
 
     void handle(director::Input input);
-    void command(dbus::Command command, OnReply on_reply = {});
+    void command(dbus::Command command, OnReply on_reply = {}, dbus::Caller caller = {});
     void recheck(Duration after);  // a server's health has changed
     void turn();                   // one round of the main loop
     void receive(const Host& from, std::size_t network, const peers::Datagram& datagram);
@@ -552,6 +552,7 @@ private:
     [[nodiscard]] bool works(const model::RealServer& server, const Endpoint& address) const;
     [[nodiscard]] bool takes_connections(const Host& host, const ipvs::ServiceKey& key, const Endpoint& address) const;
     void check_masters();
+    void try_changes();               // changes.cpp
     void block_services(Host& host);  // obstacles.cpp
     void check_no_failback();
     void check_same_choices();

@@ -57,7 +57,8 @@ TEST(Director, APlanShowsAnotherHostNameForTheSameAddress) {
 
 TEST(Director, AnOverrideStaysWithItsServerWhenServicesSwapTheirAddresses) {
     Rig rig(service("a", 80, "'10.0.0.1:80'") + service("b", 81, "'10.0.0.2:80'"));
-    (void)rig.command(dbus::OverrideServer{"a/10.0.0.1:80", dbus::ServerAction::maintenance});
+    (void)rig.command(
+        dbus::OverrideServer{.target = "a/10.0.0.1:80", .action = dbus::ServerAction::maintenance, .force = true});
     (void)rig.apply(service("a", 81, "'10.0.0.1:80'") + service("b", 80, "'10.0.0.2:80'"));
     EXPECT_EQ(rig.director.status({}).services.at(0).servers.at(0).state, state::ServerState::maintenance);
 }
@@ -74,10 +75,31 @@ TEST(Director, TheOverridesOfARemovedServerAreShownUntilTheyAreEnded) {
     EXPECT_THAT(rig.director.status({}).daemon.absent_overrides, testing::IsEmpty());
 }
 
+TEST(Director, ADrainNeedsForceOnlyIfClientsLoseTheirLastServerOrTheQuorum) {
+    const auto refusal = [](const std::string& other, const std::string& keys, bool is_other_down = false) {
+        Rig rig(
+            "[virtual_service.web]\naddress = '192.0.2.1:80'\ncheck = { kind = 'tcp' }\nservers = ['10.0.0.1:80', " +
+            other + "]\n" + keys);
+        for (const auto& check : std::vector(rig.desired().checks.value))
+            if (is_other_down && to_string(check.target) == "10.0.0.2:80")
+                rig.director.handle(rig.now, CheckResult{check.id, {false, "refused"}});
+        return rig.command(dbus::OverrideServer{"web/10.0.0.1:80", dbus::ServerAction::drain}).error_text;
+    };
+    const std::string second = "'10.0.0.2:80'";
+    EXPECT_EQ(refusal(second, ""), "");
+    EXPECT_EQ(refusal(second, "select = 'one'"), "");
+    EXPECT_EQ(refusal("{ address = '10.0.0.2:80', tier = 1 }", ""), "");
+    EXPECT_THAT(refusal(second, "quorum = 2"), HasSubstr("no quorum"));
+    EXPECT_THAT(refusal("{ address = '10.0.0.2:80', weight = 0 }", ""), HasSubstr("no server"));
+    for (const auto* keys : {"", "select = 'one'", "panic_threshold = 90", "sorry_server = '10.0.0.9:80'"})
+        EXPECT_THAT(refusal(second, keys, true), HasSubstr("no server")) << keys;
+}
+
 TEST(Director, ADrainedServerIsNoAlertUntilItsServiceHasNoOther) {
     Rig rig(service("web", 80, "'10.0.0.1:80', '10.0.0.2:80'"));
     const auto drain = [&rig](const std::string& server) {
-        (void)rig.command(dbus::OverrideServer{server, dbus::ServerAction::drain, 0, "", std::chrono::seconds(1)});
+        (void)rig.command(dbus::OverrideServer{
+            .target = server, .action = dbus::ServerAction::drain, .timeout = std::chrono::seconds(1), .force = true});
         rig.wait(std::chrono::seconds(2));
     };
     drain("web/10.0.0.1:80");

@@ -33,13 +33,13 @@ const std::set<std::string> kOfDrivers{"cluster.channel",
                                        "notify.user",
                                        "service.notify"};
 // These act only in other situations: a stop or a leave, a removal, a check through the service, a host name, our module,
-// an address that flaps, a server that is added while lvsd runs.
+// an address that flaps, a server that is added while lvsd runs, a command.
 const std::set<std::string> kOfSituations{
     "global.on_stop",        "announce.leave_timeout", "global.max_removed_percent",
     "service.drain_timeout", "global.check_mark",      "server.resolve",
     "service.resolve",       "service.late_binding",   "service.passive_check",
     "announce.hold_down",    "service.added_servers",  "server.name_servers",
-    "service.name_servers"};
+    "service.name_servers",  "service.may_drain"};
 // These cannot change alone: they name other sections, or need other servers.
 const std::set<std::string> kNotAlone{"route.group", "server.srv", "server.template", "service.family",
                                       "service.groups"};

@@ -83,6 +83,8 @@ TEST(Stable, MessagesOfTheReplicationLink) {
     expect_stable<Message>("saved", Saved{versions});
     expect_stable<Message>("prepare", Prepare{some_revision(), make_blob("files"), true, {6}});
     expect_stable<Message>("vote", Vote{1, "refusal", 2, 3, true, false, {"note"}});
+    expect_stable<Message>("propose-change", ProposeChange{1, {"a", "drain", 2}, true});
+    expect_stable<Message>("change-vote", ChangeVote{1, "no", {{"a", "drain", 2}}});
     expect_stable<Message>("switch", Switch{1});
     expect_stable<Message>("finish", Finish{1});
     expect_stable<Message>("count", CountConnections{1, "web/10.0.0.1:80"});

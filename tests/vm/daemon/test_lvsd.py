@@ -395,7 +395,8 @@ def test_no_ipvs_in_the_kernel_is_said_clearly_and_overcome(cluster):
         emptied = Director(cluster["c1"], '[virtual_service.gone]\naddress = "198.51.100.7:80"\nservers = ["198.51.100.8:80"]\n')
         emptied.start()
         wait_for(lambda: "the kernel has no IPVS" in emptied.log(), 20, "another lvsd has the same trouble")
-        emptied.accept("")
+        emptied.config.write_text("")
+        emptied.node.run(["lvsctl", "--socket", emptied.socket, "apply", "--force"])
     finally:
         os.unlink(forbidden)
     subprocess.run(["modprobe", "ip_vs"], check=True)

@@ -195,7 +195,7 @@ def test_every_removal_resets_idle_clients(make_site, method):
     wait_for(lambda: len(s1.sessions) == 1, 20, "only the session of the other service is left")
     assert says(bystander, b"not concerned")
 
-    lvsctl(director, "drain", f"other/{site.address(1, 5000)}", "--timeout", "1s")
+    lvsctl(director, "drain", "--force", f"other/{site.address(1, 5000)}", "--timeout", "1s")
     wait_closed([bystander], s1)
 
     # With sloppy_tcp, the client's answer reaches the next server, and that sends the reset.

@@ -290,7 +290,7 @@ def test_lvsd_loads_the_helper_and_a_session_survives_a_drain(cluster):
     def through_a_drain():
         got = []
         with ftplib.FTP(vip, "anonymous", timeout=60) as session:
-            cluster["d1"].run(["lvsctl", "--socket", director.socket, "drain", f"ftp/{server}"])
+            cluster["d1"].run(["lvsctl", "--socket", director.socket, "drain", "--force", f"ftp/{server}"])
             wait_for(lambda: "connections left" in str(director.status()), 60, "the server drains")
             for is_passive in (True, False):
                 session.set_pasv(is_passive)

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// At the end of a history: dry runs and a user without rights change nothing. Then deploy jobs on all members drain all
+// servers of a service, at the same time and one after the other, and the service keeps a server.
+#include <algorithm>
+
+#include "tests/sim/cluster/world.hpp"
+
+namespace lvs::sim {
+namespace {
+
+std::vector<std::string> working_servers(const Host& host, const std::string& name) {
+    std::vector<std::string> out;
+    const auto status = host.daemon->status();
+    for (const auto& service : status.services)
+        for (const auto& server : service.servers)
+            if (service.name == name && server.state == state::ServerState::up && server.weight > 0)
+                out.push_back(name + "/" + to_string(server.address));
+    return out;
+}
+
+auto settings_of(const Host& host) {
+    const auto& desired = host.daemon->desired();
+    return std::tuple(desired.config_generation, desired.handoff->overrides, host.files->hash);
+}
+
+}  // namespace
+
+void World::try_changes() {
+    auto& first = hosts.front();
+    if (first.daemon->desired().config->services.empty()) return;
+    const auto service = first.daemon->desired().config->services.front().name;
+    const auto targets = working_servers(first, service);
+    const auto drain = dbus::ServerAction::drain;
+    if (targets.empty()) return;
+
+    say(nullptr, "dry runs, and a user without rights");
+    const auto before = std::pair(settings_of(first), settings_of(hosts.back()));
+    first.daemon->command(dbus::Rollback{.rollout = {.is_dry_run = true}, .force = true});
+    first.daemon->command(dbus::OverrideServer{.target = targets.front(), .action = drain, .is_dry_run = true});
+    first.daemon->command(dbus::OverrideServer{targets.back(), drain}, {}, {"guest", true, {"guest"}});
+    wait(5s);
+    if (before != std::pair(settings_of(first), settings_of(hosts.back())))
+        fail(first, "a dry run or a user without rights has changed something");
+
+    say(nullptr, "drain all servers of " + service);
+    forget_overrides([](const ServerName&) { return true; });
+    served_.clear();
+    for (const auto& server : first.daemon->desired().config->services.front().servers)
+        disturbed_.insert(server.address.address);
+    for (const auto pause : {0s, 3s}) {
+        for (std::size_t i = 0; i < targets.size(); ++i) {
+            auto& host = is_replicated ? hosts[i % hosts.size()] : first;
+            host.daemon->command(dbus::OverrideServer{targets[i], drain});
+            wait(pause);
+        }
+        wait(3s);
+        if (working_servers(first, service).empty()) fail(first, "drains without force have left no server");
+    }
+}
+
+}  // namespace lvs::sim
