@@ -25,7 +25,7 @@ set_target_properties(lvs_protobuf PROPERTIES CXX_CLANG_TIDY "")
 
 # Each part adds itself here. tests/lint/includes.py says which part may include which.
 foreach(part model config import engine runtime runner peers cluster proxy acme state metrics dbus ctl announce preflight firewall
-        warden witness director backup snmp)
+        warden witness timeline director backup snmp)
     add_subdirectory(${part})
 endforeach()
 

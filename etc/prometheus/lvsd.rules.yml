@@ -6,13 +6,33 @@
 #
 #   scrape_configs:
 #     - job_name: lvsd
+#       scrape_interval: 15s
 #       static_configs:
 #         - { targets: ["director1:9107", "director2:9107"], labels: { cluster: "web" } }
 #
 # To check this file: promtool check rules lvsd.rules.yml
 groups:
   - name: lvsd
+    interval: 15s
     rules:
+      # The kinds that are left out have a rule of their own below.
+      - alert: LvsdUrgent
+        expr: lvsd_alert{urgent="yes", kind!~"no-lease|two-primaries|address-unassigned|no-answers|source-port-exhausted|source-blocked"} == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "lvsd on {{ $labels.instance }} has the urgent alert {{ $labels.kind }}"
+          description: "Clients fail, or would after a failover or a restart. Run lvsctl doctor there: its first line names the cause."
+
+      # A short burst has left the range before the time of `for` has passed.
+      - alert: LvsdErrorShare
+        expr: increase(lvsd_service_errors_total[1m]) > 3 and rate(lvsd_service_errors_total[1m]) > 0.05 * rate(lvsd_service_requests_total[1m])
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "more than 5 % of the requests of service {{ $labels.service }} fail"
+          description: "Run lvsctl status {{ $labels.service }} on {{ $labels.instance }} to see the route and the server."
+
       - alert: LvsdUnreachable
         expr: up{job="lvsd"} == 0
         for: 1m
@@ -93,7 +113,7 @@ groups:
           description: "{{ $labels.instance }} became master {{ $value }} times in 15 minutes. Adverts are lost or late."
 
       - alert: LvsdRouterNotReady
-        expr: lvsd_vrrp_state{state=~"waiting|initialize"} == 1
+        expr: lvsd_vrrp_state{state=~"fault|initialize"} == 1
         for: 2m
         labels: { severity: warning }
         annotations:
@@ -113,8 +133,8 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "no server of service {{ $labels.service }} is up"
-          description: "Clients get the sorry server if there is one, and otherwise no response."
+          summary: "clients of service {{ $labels.service }} fail"
+          description: "It or one of its routes has no server, or its requests fail. Run lvsctl doctor on {{ $labels.instance }}."
 
       - alert: LvsdServiceHalfDown
         expr: lvsd_service_servers_up / (lvsd_service_servers > 0) < 0.5
@@ -184,7 +204,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "somebody else changes the IPVS table on {{ $labels.instance }}"
-          description: "lvsd repaired {{ $value }} entries. Run lvsctl watch --last 1000 --event ipvs-drift to see them."
+          description: "lvsd repaired {{ $value }} entries. Run lvsctl events --event ipvs-drift to see them."
 
       - alert: LvsdConnectionsRefused
         expr: increase(lvsd_ipvs_connections_refused_total[5m]) > 0
@@ -222,7 +242,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Clients of {{ $labels.instance }} fail, although their servers pass the checks"
-          description: "The responses of a server bypass the director, full NAT has no source port left, or a server blocks its address. lvsctl status names the server and the remedy."
+          description: "The servers refuse them, their responses bypass the director, full NAT has no source port left, or a server blocks its address. lvsctl status names the server and the remedy."
 
       - alert: LvsdOverloaded
         expr: lvsd_alert{kind="overloaded"} == 1

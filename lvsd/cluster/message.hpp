@@ -4,6 +4,7 @@
 #pragma once
 
 #include <array>
+#include <map>
 #include <string>
 #include <variant>
 #include <vector>
@@ -106,9 +107,28 @@ struct ChangeVote {
     std::vector<ServerChange> pending{};  // the sender's own changes that wait for votes
 };
 
+// The timeline (lvsd/timeline/timeline.hpp). A run is one lvsd process; times are microseconds since 1970.
+struct EventRecord {
+    std::uint64_t run = 0, sequence = 0;
+    std::string director{};
+    std::uint64_t time = 0;   // by the sender's clock
+    std::uint32_t quota = 0;  // a timeline::Quota
+    std::string json{};       // the event, with the time by its own director's clock
+};
+struct WantEvents {                                  // the answer comes as soon as there is such an event
+    std::map<std::uint64_t, std::uint64_t> known{};  // by run: its last sequence number
+    std::uint64_t after = 0;                         // Events::last of the previous answer on this connection
+};
+struct Events {
+    std::vector<EventRecord> records{};
+    std::uint64_t last = 0;          // a position in the sender's store
+    std::uint64_t run = 0, now = 0;  // the sender's
+    Duration held{};                 // since the question has arrived
+};
+
 struct UnknownMessage {};  // its kind or its topic is of a later version; the receiver ignores it
 
 using Message = std::variant<Hello, Welcome, Update, Saved, Prepare, Vote, Switch, Finish, CountConnections, Counted,
-                             ProposeChange, ChangeVote, UnknownMessage>;
+                             ProposeChange, ChangeVote, WantEvents, Events, UnknownMessage>;
 
 }  // namespace lvs::cluster

@@ -62,6 +62,9 @@ LVS_PROTO_FIELDS(cluster::ProposeChange, question, change, is_limited);
 LVS_PROTO_FIELDS(cluster::ChangeVote, question, refusal, pending);
 LVS_PROTO_FIELDS(cluster::CountConnections, question, target);
 LVS_PROTO_FIELDS(cluster::Counted, question, connections, is_draining, is_in_use, is_counting);
+LVS_PROTO_FIELDS(cluster::EventRecord, run, sequence, director, time, quota, json);
+LVS_PROTO_FIELDS(cluster::WantEvents, known, after);
+LVS_PROTO_FIELDS(cluster::Events, records, last, run, now, held);
 LVS_PROTO_FIELDS(cluster::Index::Entry, revision, age, files);
 LVS_PROTO_FIELDS(cluster::History::Disk, revision, written, proposed);
 LVS_PROTO_FIELDS(cluster::Owner, machine, director, has_key);
@@ -91,6 +94,8 @@ struct Mapping<cluster::Message> {
                     protobuf::write(each, *field.mutable_count_connections());
                 },
                 [&field](const cluster::Counted& each) { protobuf::write(each, *field.mutable_counted()); },
+                [&field](const cluster::WantEvents& each) { protobuf::write(each, *field.mutable_want_events()); },
+                [&field](const cluster::Events& each) { protobuf::write(each, *field.mutable_events()); },
                 [](cluster::UnknownMessage) {},
             },
             message);
@@ -124,6 +129,10 @@ struct Mapping<cluster::Message> {
                 return protobuf::take(*field.mutable_count_connections(), message.emplace<cluster::CountConnections>());
             case Field::kCounted:
                 return protobuf::take(*field.mutable_counted(), message.emplace<cluster::Counted>());
+            case Field::kWantEvents:
+                return protobuf::take(*field.mutable_want_events(), message.emplace<cluster::WantEvents>());
+            case Field::kEvents:
+                return protobuf::take(*field.mutable_events(), message.emplace<cluster::Events>());
             case Field::KIND_NOT_SET:
                 break;
         }

@@ -52,6 +52,7 @@ Style style_of(ServiceState value) {
             return Style::good;
         case ServiceState::degraded:
             return Style::warn;
+        case ServiceState::failing:
         case ServiceState::sorry:
             return Style::bad;
         case ServiceState::down:
@@ -125,7 +126,7 @@ std::string weight_text(const Server& server) {
 }
 
 std::array<Cell, 3> response_cells(const state::Responses& responses) {
-    const auto [requests, errors, recent, recent_errors, time] = responses;
+    const auto [requests, errors, recent, recent_errors, time, total_time] = responses;
     if (recent == 0) return {number_cell(requests), Cell{"-", Style::dim}, Cell{"-", Style::dim}};
     const auto percent = (100 * recent_errors + recent - 1) / recent;
     return {number_cell(requests),

@@ -12,6 +12,7 @@
 
 #include "lvsd/ctl/bus.hpp"
 #include "lvsd/ctl/command.hpp"
+#include "lvsd/ctl/events/timeline.hpp"
 #include "lvsd/ctl/outcome.hpp"
 
 namespace lvs::ctl {
@@ -24,20 +25,6 @@ struct Read {
     std::uint64_t newest = 0;
     std::vector<WatchedEvent> events;
 };
-
-Level level_of(std::string_view word) {
-    for (const auto level : {Level::error, Level::warning, Level::notice, Level::info, Level::debug})
-        if (to_string(level) == word) return level;
-    return Level::notice;
-}
-
-events::Subject subject_of(std::string_view word) {
-    using events::Subject;
-    for (const auto subject :
-         {Subject::daemon, Subject::router, Subject::service, Subject::server, Subject::check, Subject::peer})
-        if (events::to_string(subject) == word) return subject;
-    return Subject::table;
-}
 
 int parse_details(sd_bus_message* m, events::Details& out) {
     int r = sd_bus_message_enter_container(m, 'a', "{ss}");
@@ -113,12 +100,21 @@ public:
                 return report_error(subscribed.error());
         const auto begin = read_after(*connection, UINT64_MAX, 0);
         if (!begin) return report_error(begin.error());
+        if (begin->oldest == 1 && last_ > begin->newest) show_former_runs(last_ - begin->newest);
         seen_ = begin->newest - std::min(begin->newest - begin->oldest + 1, last_);
         if (const auto caught_up = catch_up(*connection); !caught_up) return report_error(caught_up.error());
         return no_follow_ || output_lost_ ? (output_lost_ ? kFailed : kDone) : follow(*connection);
     }
 
 private:
+    // An lvsd without a timeline, or with a slow disk, still has its own events.
+    void show_former_runs(std::uint64_t count) {
+        const auto is_former = [](const TimelineEvent& each) { return each.is_of_former_run; };
+        if (const auto past = fetch_timeline(context_->source, {}, count, is_former, 3'000'000))
+            for (const auto& each : past->events)
+                show(each.watched);
+    }
+
     // Shows everything lvsd has after seen_.
     Result<void> catch_up(const Connection& connection) {
         for (;;) {

@@ -22,6 +22,10 @@ struct WatchFilter {  // shell patterns; an empty member filters nothing
     std::vector<std::string> objects;
 };
 
+[[nodiscard]] Level level_of(std::string_view word);
+[[nodiscard]] events::Subject subject_of(std::string_view word);
+[[nodiscard]] std::string event_time(state::WallTime time);  // "2026-11-22 15:04:05.123"
+
 // The last events of lvsd, the oldest first. In watch.cpp.
 [[nodiscard]] Result<std::vector<WatchedEvent>> past_events(const Source& source, std::uint64_t count,
                                                             std::uint64_t deadline_us = MethodCall{}.deadline_us);

@@ -9,15 +9,6 @@
 namespace lvs::ctl {
 namespace {
 
-std::string local_time(state::WallTime time) {
-    const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(time.time_since_epoch()).count();
-    const std::time_t seconds = ms / 1000;
-    std::tm parts{};
-    ::localtime_r(&seconds, &parts);
-    return fmt::format("{:04}-{:02}-{:02} {:02}:{:02}:{:02}.{:03}", parts.tm_year + 1900, parts.tm_mon + 1,
-                       parts.tm_mday, parts.tm_hour, parts.tm_min, parts.tm_sec, ms % 1000);
-}
-
 Style style_of(Level level) {
     switch (level) {
         case Level::error:
@@ -36,6 +27,29 @@ Style style_of(Level level) {
 
 }  // namespace
 
+Level level_of(std::string_view word) {
+    for (const auto level : {Level::error, Level::warning, Level::notice, Level::info, Level::debug})
+        if (to_string(level) == word) return level;
+    return Level::notice;
+}
+
+events::Subject subject_of(std::string_view word) {
+    using events::Subject;
+    for (const auto subject :
+         {Subject::daemon, Subject::router, Subject::service, Subject::server, Subject::check, Subject::peer})
+        if (events::to_string(subject) == word) return subject;
+    return Subject::table;
+}
+
+std::string event_time(state::WallTime time) {
+    const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(time.time_since_epoch()).count();
+    const std::time_t seconds = ms / 1000;
+    std::tm parts{};
+    ::localtime_r(&seconds, &parts);
+    return fmt::format("{:04}-{:02}-{:02} {:02}:{:02}:{:02}.{:03}", parts.tm_year + 1900, parts.tm_mon + 1,
+                       parts.tm_mday, parts.tm_hour, parts.tm_min, parts.tm_sec, ms % 1000);
+}
+
 bool passes(const WatchFilter& filter, const WatchedEvent& watched) {
     return matches(filter.events, watched.name) && matches(filter.objects, watched.event.object);
 }
@@ -50,7 +64,7 @@ std::string watch_line(const WatchedEvent& watched, const View& view) {
     for (const auto& [key, value] : event.details)
         add(key, value);
     add("reason", event.reason);
-    return fmt::format("{}  {:>5}  {:<7}  {:<15}  {}{}\n", local_time(event.time), event.sequence,
+    return fmt::format("{}  {:>5}  {:<7}  {:<15}  {}{}\n", event_time(event.time), event.sequence,
                        to_string(event.level), printable(watched.name),
                        paint(printable(event.message), style_of(event.level), view.color),
                        paint(extra, Style::dim, view.color));

@@ -6,18 +6,18 @@ lvs_library(lvs_director director.cpp full_nat.cpp handoff.cpp handoff_writer.cp
     addresses/claims.cpp addresses/moves.cpp addresses/witness_agent.cpp
     addresses/mastership.cpp addresses/neighbors.cpp addresses/router_groups.cpp
     cluster/choices.cpp cluster/cluster_agent.cpp cluster/cluster_requests.cpp cluster/server_orders.cpp
-    cluster/primaries.cpp
+    cluster/primaries.cpp cluster/timeline_link.cpp
     commands/commands.cpp commands/replies.cpp commands/server_commands.cpp commands/server_guard.cpp
     config/former_addresses.cpp config/host_monitor.cpp config/host_names.cpp config/running_config.cpp
     health/health_monitor.cpp health/named_checks.cpp health/poller.cpp health/self_check.cpp health/source_checks.cpp
     health/tracker_checks.cpp
     loop/loop.cpp
-    proxy/outliers.cpp proxy/proxied_services.cpp proxy/proxy_writer.cpp
+    proxy/hung_servers.cpp proxy/outliers.cpp proxy/proxied_services.cpp proxy/proxy_writer.cpp
     reload/planner.cpp reload/reloader.cpp reload/rollouts.cpp
     table/closing.cpp table/table_writer.cpp
     tls/acme_orders.cpp tls/acme_pauses.cpp
     tls/certificates.cpp tls/shared_files.cpp tls/ticket_keys.cpp tls/tls.cpp tls/tls_agent.cpp
-    status/check_command.cpp status/failed_clients.cpp status/transitions.cpp
+    status/check_command.cpp status/failed_clients.cpp status/transitions.cpp status/failing_services.cpp status/server_names.cpp
     status/cluster_status.cpp status/event_of.cpp status/kernel_status.cpp status/snapshot.cpp status/traffic.cpp)
 target_link_libraries(lvs_director PUBLIC lvs_acme lvs_config lvs_engine lvs_state lvs_metrics lvs_peers lvs_checkers lvs_proxy
     lvs_cluster lvs_vrrp lvs_runner lvs_resolver lvs_announce lvs_preflight lvs_warden lvs_witness
@@ -28,8 +28,8 @@ lvs_library(lvs_director_io io/change_backlog.cpp io/checker_status.cpp io/confi
     tls/io/acme_client.cpp io/drivers/certificates.cpp io/drivers/checks.cpp io/drivers/checks_via_service.cpp
     io/drivers/config_file_watch.cpp io/drivers/conn_sync.cpp io/drivers/exports.cpp io/drivers/host.cpp
     io/drivers/kernel.cpp io/drivers/notifier.cpp io/drivers/peer_channel.cpp io/drivers/routers.cpp
-    io/drivers/claim_runner.cpp io/drivers/neighbor_prober.cpp io/drivers/obstacle_watch.cpp
+    io/drivers/claim_runner.cpp io/drivers/neighbor_prober.cpp io/drivers/obstacle_watch.cpp io/drivers/timeline_writer.cpp
     io/drivers/sessions.cpp io/drivers/stale_neighbors.cpp io/run_check.cpp
     io/drivers/cluster_files.cpp io/drivers/state_file.cpp io/drivers/trackers.cpp io/drivers/warden_client.cpp)
-target_link_libraries(lvs_director_io PUBLIC lvs_director lvs_metrics_io lvs_dbus lvs_runtime lvs_peers_io
+target_link_libraries(lvs_director_io PUBLIC lvs_director lvs_metrics_io lvs_timeline lvs_dbus lvs_runtime lvs_peers_io
     lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io lvs_firewall_io lvs_cluster_io lvs_witness_client)

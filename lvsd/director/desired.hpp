@@ -191,9 +191,10 @@ struct ListSessions {  // only one runs at a time
 };
 struct ResetSessions {};        // the listed servers have left the table
 struct KillOrphanedProxies {};  // former lvsd-proxy processes that share no memory with this lvsd
-using Effect = std::variant<Emit, EmitChanges, LogWarning, Reply, ReadConfig, LookUp, ReadHost, ReadTable, ReadServices,
-                            RunChecks, Steer, SendGarp, SendConnections, ListSessions, ResetSessions,
-                            KillOrphanedProxies, WriteFiles, cluster::LinkCommand, peers::Ballot, witness::Request>;
+using Effect =
+    std::variant<Emit, EmitChanges, LogWarning, Reply, ReadConfig, LookUp, ReadHost, ReadTable, ReadServices, RunChecks,
+                 Steer, SendGarp, SendConnections, ListSessions, ResetSessions, KillOrphanedProxies, WriteFiles,
+                 cluster::LinkCommand, peers::Ballot, witness::Request, timeline::Letter>;
 
 struct Outbox {
     std::optional<engine::Patch> patch;  // absent: IPVS is not concerned

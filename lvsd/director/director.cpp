@@ -24,12 +24,13 @@ bool is_periodic(const Input& input) {
 // It needs a step, but the status shows only its consequences.
 bool is_internal(const Input& input) {
     return is_input_of<Request, ConfigLoaded, Resolved, TrialRun, Stored, ClusterStored, SessionsListed,
-                       cluster::LinkEvent>(input);
+                       cluster::LinkEvent, timeline::Letter>(input);
 }
 
 // These are dropped while lvsd starts or stops.
 bool needs_running_config(const Input& input) {
-    return is_input_of<CheckResult, CheckRun, ConnectionsFailed, CertificatesRead, cluster::LinkEvent>(input);
+    return is_input_of<CheckResult, CheckRun, ConnectionsFailed, CertificatesRead, cluster::LinkEvent,
+                       timeline::Letter>(input);
 }
 
 }  // namespace
@@ -104,6 +105,7 @@ void Director::route(Time now, Input& input) {
         [&](witness::Answer& answer) { witness_.on_answer(answer); },
         [&](ConnectionsSent& sent) { routers_.on_sent(std::move(sent)); },
         [&](cluster::LinkEvent& event) { cluster_.on_event(now, event); },
+        [&](timeline::Letter& letter) { timeline_.send(std::move(letter)); },
         [&](ClusterStored& stored) { cluster_.on_stored(now, stored); },
         [&](Stored& stored) {
             auto orders = handoff_.on_stored(now, stored, out_.effects());
@@ -134,7 +136,9 @@ void Director::update(Time now, const Observed& observed) {
     if (has_come(engine_.deadline(), now)) engine_.advance(now, out_.changes());
     cluster_.update(now, observed.neighbors, out_.effects());
     config_.read_added_servers();
+    timeline_.update();
     for (const auto& envelope : cluster_.replica().take_messages()) {
+        timeline_.on_message(envelope);
         reloader_.on_message(now, envelope);
         commands_.on_message(now, envelope);
     }

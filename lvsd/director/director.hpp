@@ -31,6 +31,7 @@
 
 #include "lvsd/director/addresses/claims.hpp"
 #include "lvsd/director/addresses/mastership.hpp"
+#include "lvsd/director/cluster/timeline_link.hpp"
 #include "lvsd/director/commands/commands.hpp"
 #include "lvsd/director/health/health_monitor.hpp"
 #include "lvsd/director/health/poller.hpp"
@@ -70,6 +71,7 @@ private:
 
     // A part can use only those above it.
     ClusterAgent cluster_;
+    TimelineLink timeline_{cluster_.replica(), out_};
     HandoffWriter handoff_{std::move(start_.former.handoff), start_.former.is_stored, cluster_.replica().overrides()};
     HostMonitor host_{engine_, out_};
     RunningConfig config_;

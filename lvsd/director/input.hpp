@@ -23,6 +23,7 @@
 #include "lvsd/preflight/obstacles.hpp"
 #include "lvsd/proxy/move.hpp"
 #include "lvsd/runner/command.hpp"
+#include "lvsd/timeline/timeline.hpp"
 #include "lvsd/witness/exchange.hpp"
 #include "vrrp/event.hpp"
 
@@ -142,11 +143,11 @@ struct ClaimEnded {                     // answers Desired::claims
     runner::CommandEnd end;
 };
 struct SessionsListed {};  // answers ListSessions
-using Input =
-    std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
-                 ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead, RoutersRead,
-                 ReachRead, peers::Partners, Stored, ConnectionsSent, SessionsListed, cluster::LinkEvent, FilesWritten,
-                 ClusterStored, AcmeReported, model::Demand, peers::Ballot, witness::Answer, ClaimEnded>;
+using Input = std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
+                           ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead,
+                           RoutersRead, ReachRead, peers::Partners, Stored, ConnectionsSent, SessionsListed,
+                           cluster::LinkEvent, FilesWritten, ClusterStored, AcmeReported, model::Demand, peers::Ballot,
+                           witness::Answer, ClaimEnded, timeline::Letter>;
 
 // The drivers have seen the Desired of the last step, and may still be working on it.
 struct Observed {

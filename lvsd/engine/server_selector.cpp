@@ -505,6 +505,9 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
     status.servers_up = static_cast<std::uint32_t>(sums.up + sums.other_role - std::min(sums.up, avoided));
     status.reason = needs_servers(service) ? fmt::format("{} of {} servers up", status.servers_up, sums.total)
                                            : "its routes need no server";
+    const auto unchecked = sums.ready - std::min(sums.ready, sums.up + sums.donors);
+    if (unchecked != 0 && status.servers_up == 0)
+        status.reason = fmt::format("{} of {} servers stay in use until their first check", unchecked, sums.total);
     if (sums.partly_down != 0) status.reason += fmt::format(", {} not in all their pools", sums.partly_down);
     if (!service.mode.quorum && sums.ready != 0)
         status.reason += fmt::format(", no quorum: weight {}, needs {}", weight_of(sums), quorum_of(*status.config));

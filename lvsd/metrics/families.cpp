@@ -169,11 +169,20 @@ void add_queues(Samples& out, const ServiceRow& row) {
 }
 
 const std::array kService{
-    Family<ServiceRow>{"lvsd_service_up", kGauge, "1 if it needs no server, or one is up that is not the sorry server.",
+    Family<ServiceRow>{"lvsd_service_up", kGauge, "1 if its state is up or degraded, so that its clients are served.",
                        [](Samples& out, const ServiceRow& row) {
                            const auto state = row.service.state;
                            if (row.service.is_leaving) return;
                            out.add(state == state::ServiceState::up || state == state::ServiceState::degraded ? 1 : 0);
+                       }},
+    Family<ServiceRow>{"lvsd_service_requests", kCounter, "Requests or passed connections in lvsd-proxy.",
+                       [](Samples& out, const ServiceRow& row) {
+                           if (row.service.mode != state::ServiceMode::ipvs) out.add(row.service.responses.requests);
+                       }},
+    Family<ServiceRow>{"lvsd_service_errors", kCounter,
+                       "Requests for servers that got status 5xx, or connections that no server accepted.",
+                       [](Samples& out, const ServiceRow& row) {
+                           if (row.service.mode != state::ServiceMode::ipvs) out.add(row.service.responses.errors);
                        }},
     Family<ServiceRow>{"lvsd_pool_queue_length", kGauge, "Requests that wait for a server now.",
                        add_queues<&state::Queue::waiting>},

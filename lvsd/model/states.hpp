@@ -29,11 +29,13 @@ constexpr auto& words(ServerState) {
 enum class ServiceState : std::uint8_t {
     up,        // all its servers are up
     degraded,  // some servers serve, but not all are up
+    failing,   // only in the status: it has servers, but some or all of its clients fail
     sorry,     // no quorum: the sorry server serves
     down,      // nothing serves
 };
 inline constexpr std::array kServiceStates{Word{ServiceState::up, "up"}, Word{ServiceState::degraded, "degraded"},
-                                           Word{ServiceState::sorry, "sorry"}, Word{ServiceState::down, "down"}};
+                                           Word{ServiceState::failing, "failing"}, Word{ServiceState::sorry, "sorry"},
+                                           Word{ServiceState::down, "down"}};
 constexpr auto& words(ServiceState) {
     return kServiceStates;
 }

@@ -441,6 +441,8 @@ void Balancer::record(const Exchange& exchange) {
     const auto& client = exchange.client;
     const auto& stream = exchange.stream;
     const auto& access = stream.access();
+    if (client.config->mode != Mode::http && stream.attempts().has_reached_nobody())
+        ++client.service->counts[kWholeService].responses[kUnserved];
     if (access.route != 0) {
         auto& counts = client.service->counts[access.route];
         ++counts.responses[std::min(static_cast<std::size_t>(access.status / 100), counts.responses.size() - 1)];

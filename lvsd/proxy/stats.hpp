@@ -22,7 +22,7 @@ struct Counts {
     Flow flow;  // for a service or a server; for a pool: the requests that have entered and left its queue
     // For a route: by the first digit of the status that the client has got; 0: it got none.
     // For a server in a pool: by the first digit of the server's status; 0: the server has failed to respond.
-    // For a pool: kAbandoned and kRejected.
+    // For a pool: kAbandoned and kRejected. For a service: kUnserved.
     std::array<std::uint64_t, 6> responses{};
     // For a route: from the first byte of the request to the last byte of the response.
     // For a server in a pool: how long the request has waited for the head of the response, even in vain.
@@ -32,6 +32,7 @@ struct Counts {
 
 inline constexpr std::size_t kAbandoned = 0;  // the client of a waiting request has left
 inline constexpr std::size_t kRejected = 5;   // the queue was full, or `queue_timeout` has passed
+inline constexpr std::size_t kUnserved = 5;   // in TCP and TLS mode: no server has accepted the connection
 
 inline constexpr std::uint64_t kWholeService = 0;  // the other parts have a stats_key()
 

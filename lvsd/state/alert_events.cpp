@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/state/alert_events.hpp"
 
-#include <algorithm>
-#include <array>
+#include <fmt/core.h>
 
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "lvsd/base/hash.hpp"
 #include "lvsd/base/messages.hpp"
 
 namespace lvs::events {
@@ -11,44 +15,74 @@ namespace {
 
 using state::AlertKind;
 
-constexpr std::array kWithOwnEvent{
-    AlertKind::two_masters,  AlertKind::no_standby,      AlertKind::self_check,    AlertKind::table,
-    AlertKind::full,         AlertKind::checker,         AlertKind::listen,        AlertKind::config_behind,
-    AlertKind::drift,        AlertKind::router_fault,    AlertKind::router_failed, AlertKind::announce,
-    AlertKind::service_down, AlertKind::address_conflict};
+// A summary that counts something can change while its alert lasts.
+AlertName name_of(const state::Alert& alert) {
+    const bool counts =
+        alert.more != 0 || alert.kind == AlertKind::no_answers || alert.kind == AlertKind::two_primaries;
+    const std::string kind(state::word(alert.kind));
+    const auto id = hash_of(fmt::format("{} {} {}", kind, alert.service, counts ? "" : alert.summary));
+    return {fmt::format("{:016x}", id), kind, alert.service, alert.summary};
+}
 
-Event alert_event(AlertKind kind, const std::string& summary, bool begins) {
-    const auto row = std::ranges::find(state::kAlertKinds, kind, &state::AlertKindRow::value);
-    auto out = daemon_event(ev::alert, begins ? Level::warning : Level::notice,
-                            begins ? summary : "resolved: " + summary, {{"kind", std::string(row->text)}});
+Event alert_event(const AlertName& name, bool begins) {
+    auto out =
+        daemon_event(ev::alert, begins ? Level::warning : Level::notice,
+                     begins ? name.summary : "resolved: " + name.summary, {{"kind", name.kind}, {"id", name.id}});
     out.to = begins ? "firing" : "resolved";
+    out.object = name.service;
+    if (!name.service.empty()) out.details.emplace_back("service", name.service);
     return out;
 }
 
 }  // namespace
 
+void AlertEvents::on_present(Time now, Open& open, const state::Alert& alert, std::vector<Event>& out) {
+    if (!std::exchange(open.is_present, true))
+        open.due = now + (alert.kind == AlertKind::no_standby ? kRestartPatience : kAlertPatience);
+    if (open.has_fired) open.due.reset();
+    if (!open.due || now < *open.due) return;
+    open = {.name = name_of(alert), .is_present = true, .has_fired = true};
+    out.push_back(alert_event(open.name, true));
+    out.back().reason = alert.detail;
+}
+
+bool AlertEvents::on_absent(Time now, Open& open, std::vector<Event>& out) {
+    if (!open.has_fired && !open.is_inherited) return true;
+    if (std::exchange(open.is_present, false) || !open.due)
+        open.due = now + (open.has_fired ? kAlertPatience : kRestartPatience);
+    if (now < *open.due) return false;
+    out.push_back(alert_event(open.name, false));
+    return true;
+}
+
 std::vector<Event> AlertEvents::update(Time now, const std::vector<state::Alert>& alerts) {
     std::vector<Event> out;
-    auto ended = std::exchange(open_, {});
+    std::set<std::string> present, crowded;  // ids, and the kinds that have more alerts than the list shows
     for (const auto& alert : alerts) {
-        if (!alert.is_urgent || std::ranges::count(kWithOwnEvent, alert.kind) != 0) continue;
-        const std::pair key(alert.kind, alert.summary);
-        open_.insert(ended.extract(key));
-        auto& due = open_.try_emplace(key, now + kAlertPatience).first->second;
-        if (!due || now < *due) continue;
-        due.reset();
-        out.push_back(alert_event(alert.kind, alert.summary, true));
-        out.back().reason = alert.detail;
+        if (!alert.is_urgent) continue;
+        const auto name = name_of(alert);
+        present.insert(name.id);
+        if (alert.more != 0) crowded.insert(name.kind);
+        on_present(now, open_.try_emplace(name.id, Open{name}).first->second, alert, out);
     }
-    for (const auto& [key, due] : ended)
-        if (!due) out.push_back(alert_event(key.first, key.second, false));
+    for (auto next = open_.begin(); next != open_.end();) {
+        const auto entry = next++;
+        auto& open = entry->second;
+        if (present.contains(entry->first)) continue;
+        if (crowded.contains(open.name.kind)) {  // it may only have lost its place
+            open.is_present = false;
+            open.due.reset();
+        } else if (on_absent(now, open, out)) {
+            open_.erase(entry);
+        }
+    }
     return out;
 }
 
 std::optional<Time> AlertEvents::deadline() const {
     std::optional<Time> out;
-    for (const auto& [key, due] : open_)
-        if (due) out = std::min(*due, out.value_or(*due));
+    for (const auto& [id, open] : open_)
+        if (open.due) out = std::min(*open.due, out.value_or(*open.due));
     return out;
 }
 

@@ -41,10 +41,30 @@ std::string_view command_for(SelfCheckFault fault) {
     return "lvsctl doctor";
 }
 
+// The first server that gets no clients, and why: "; web-1 10.0.0.11:80 is down: connection refused". A server that has
+// failed comes before one that an operator has taken out. `route`: only among its servers; null: among all.
+std::string first_unusable(const Service& service, const HttpRoute* route) {
+    std::string out;
+    for (const auto& server : service.servers) {
+        if (server.is_sorry || (route != nullptr && std::ranges::count(route->servers, server.address) == 0)) continue;
+        if (server.state == ServerState::down) return fmt::format("; {} is down: {}", server.title(), server.reason);
+        for (const auto& each : server.pools)
+            if (route != nullptr && each.pool == route->pool && !each.down.empty())
+                return fmt::format("; {} is down: {}", server.title(), each.down);
+        if (!out.empty() || server.overrides.empty() || server.effective_weight != 0) continue;
+        const auto& order = server.overrides.front();
+        out = fmt::format("; an operator has taken {} out ({}{}{})", server.title(), to_string(order.kind),
+                          order.reason.empty() ? "" : ": ", order.reason);
+    }
+    return out;
+}
+
 class Search {
 public:
     Search(const Snapshot& snapshot, Problems problems) : snapshot_(snapshot), problems_(std::move(problems)) {
         std::ranges::stable_sort(problems_, {}, &Problem::cause);
+        if (std::ranges::count(problems_, Cause::state_not_stored, &Problem::cause) != 0)  // it is the same disk
+            std::erase_if(problems_, [](const Problem& each) { return each.cause == Cause::events_not_stored; });
     }
 
     std::vector<Alert> run() {
@@ -58,18 +78,28 @@ public:
         for (const auto& router : snapshot_.routers)
             for (const auto& instance : router.instances)
                 check_router(router, instance);
-        for (const auto& service : snapshot_.services)
+        for (const auto& service : snapshot_.services) {
+            const auto first = out_.size();
             if (!service.is_leaving) check_service(service);
+            for (auto i = first; i < out_.size(); ++i)
+                out_[i].service = service.name;
+        }
         add_problems_up_to(kLastCause);
         for (const auto& [kind, count] : counts_)
-            if (count > kMaxAlertsPerKind)
+            if (count > kMaxAlertsPerKind) {
                 add(kind, {}, fmt::format("{} more {}", count - kMaxAlertsPerKind, row_of(kind).rest), "",
                     row_of(kind).list);
+                out_.back().more = count - kMaxAlertsPerKind;
+            }
         for (auto& alert : out_)
             alert.is_urgent = row_of(alert.kind).severity == Severity::urgent;
         std::stable_partition(out_.begin(), out_.end(), [](const Alert& each) { return each.is_urgent; });
         return std::move(out_);
     }
+
+    // After run(), by service: the first reason why its clients fail, also if the list had no room for that alert.
+    std::map<std::string, std::string> failures;
+    std::set<std::string> with_two_primaries;
 
 private:
     void add(AlertKind kind, WallTime since, std::string_view summary, std::string_view detail,
@@ -242,6 +272,7 @@ private:
     }
 
     void check_service(const Service& service) {
+        if (service.unassigned_address) failures.emplace(service.name, "nobody has its address");
         if (service.unassigned_address && count(AlertKind::address_unassigned))
             add(AlertKind::address_unassigned, {},
                 fmt::format("no virtual router and no interface has {}, so no client reaches {}",
@@ -255,8 +286,13 @@ private:
         }
         check_primaries(service);
         if (service.state != ServiceState::down) check_answers(service);  // else the servers are not to blame
-        if (is_starting) return;
-        if (service.state >= ServiceState::sorry) return add_unserved(service, "", service.reason);
+        if (service.state < ServiceState::sorry) check_connections(service);
+        if (is_starting) {  // it may be about to get servers, but its requests tell the truth already
+            for (const auto& route : service.routes)
+                check_responses(service, route);
+            return;
+        }
+        if (service.state >= ServiceState::sorry) return add_unserved(service, nullptr, service.reason);
         if (service.is_active) check_weights(service);
     }
 
@@ -284,7 +320,9 @@ private:
             if (!server.obstacle.empty())
                 doubt = fmt::format("; but {} cannot be checked, so it may have lost the role", primaries.back());
         }
-        if (primaries.size() < 2 || !service.routes.empty() || !count(AlertKind::two_primaries)) return;
+        if (primaries.size() < 2 || !service.routes.empty()) return;
+        with_two_primaries.insert(service.name);
+        if (!count(AlertKind::two_primaries)) return;
         add(AlertKind::two_primaries, {},
             fmt::format("{} servers of {} say that they are the primary", primaries.size(), service.name),
             fmt::format("{} and {} pass the check of the role{}", primaries[0], primaries[1], doubt),
@@ -295,7 +333,7 @@ private:
     void check_weights(const Service& service) {
         const auto has_weight = [](const Server& server) { return server.effective_weight != 0; };
         if (!service.servers.empty() && std::ranges::none_of(service.servers, has_weight))
-            return add_unserved(service, "", "no server has a weight above 0");
+            return add_unserved(service, nullptr, "no server has a weight above 0");
         if (service.routes.empty()) return;
         std::set<Endpoint> serving;
         for (const auto& server : service.servers)
@@ -304,24 +342,32 @@ private:
         for (const auto& route : service.routes) {
             if (route.servers.empty()) continue;
             if (std::ranges::count_if(route.servers, serves) == std::ssize(route.standby))
-                add_unserved(service, " of " + route.name, "no server of this route is in use");
+                add_unserved(service, &route, "no server of this route is in use");
             else
                 check_responses(service, route);
         }
     }
 
-    // Its servers pass their checks and fail alike, so none is an outlier.
     void check_responses(const Service& service, const HttpRoute& route) {
-        constexpr std::uint64_t kEnough = 10;
-        const auto requests = route.responses.recent_requests;
-        if (requests >= kEnough && route.responses.recent_errors == requests && count(AlertKind::route_failing))
+        if (!route.is_failing) return;
+        failures.emplace(service.name, fmt::format("route {} fails: {}", route.name, route.failure));
+        if (count(AlertKind::route_failing))
             add(AlertKind::route_failing, {},
-                fmt::format("route {} of {} fails every request", route.name, service.name),
-                fmt::format("the last {} got status 5xx", requests),
-                "journalctl -u lvsd -n 20  # has the reason, unless the servers have sent the status");
+                fmt::format("route {} of {} fails many requests", route.name, service.name), route.failure,
+                fmt::format("lvsctl status {}  # shows the errors of each server", service.name));
     }
 
-    void add_unserved(const Service& service, const std::string& route, const std::string& why) {
+    void check_connections(const Service& service) {
+        if (service.failure.empty()) return;
+        failures.emplace(service.name, service.failure);
+        if (count(AlertKind::no_answers))
+            add(AlertKind::no_answers, {}, fmt::format("many clients of {} reach no server", service.name),
+                service.failure, "lvsctl checks  # does a check try the port that the clients use?");
+    }
+
+    // `route`: null for the whole service.
+    void add_unserved(const Service& service, const HttpRoute* route, const std::string& why) {
+        failures.emplace(service.name, route == nullptr ? why : fmt::format("route {} has no server", route->name));
         if (!count(AlertKind::service_down)) return;
         auto command = "lvsctl status " + service.name;
         const auto peers = snapshot_.cluster.peers();
@@ -331,9 +377,9 @@ private:
         });
         if (better != peers.end()) command += fmt::format("  # {} sees more servers: lvsctl switchover", better->name);
         add(AlertKind::service_down, service.state >= ServiceState::sorry ? service.since : WallTime{},
-            fmt::format("service {} has no server for {} clients{}", service.name, route.empty() ? "its" : "the",
-                        route),
-            why, command);
+            fmt::format("service {} has no server for {} clients{}", service.name, route == nullptr ? "its" : "the",
+                        route == nullptr ? "" : " of " + route->name),
+            why + first_unusable(service, route), command);
     }
 
     void check_server(const Service& service, const Server& server) {
@@ -383,7 +429,9 @@ private:
             connections += server.unanswered;
             silent.push_back(&server);
         }
-        if (connections < kEnough || !count(AlertKind::no_answers)) return;
+        if (connections < kEnough) return;
+        failures.emplace(service.name, "clients get no response");
+        if (!count(AlertKind::no_answers)) return;
         const bool is_full = silent.front()->forward == "fullnat";
         add(AlertKind::no_answers, {},
             fmt::format("clients get no response from {}{} of {}", to_string(silent.front()->address),
@@ -406,6 +454,25 @@ private:
 
 std::vector<Alert> alerts_of(const Snapshot& snapshot, const Problems& problems) {
     return Search(snapshot, problems).run();
+}
+
+void mark_as_failing(Service& service, std::string_view why) {
+    if (service.state >= ServiceState::failing || service.is_leaving) return;
+    service.state = ServiceState::failing;
+    service.reason += fmt::format("; but {}", why);
+}
+
+void find_alerts(Snapshot& snapshot, const Problems& problems) {
+    Search search(snapshot, problems);
+    snapshot.daemon.alerts = search.run();
+    for (auto& service : snapshot.services) {
+        if (const auto found = search.failures.find(service.name); found != search.failures.end())
+            mark_as_failing(service, found->second);
+        if (service.state == ServiceState::up && search.with_two_primaries.contains(service.name)) {
+            service.state = ServiceState::degraded;
+            service.reason += "; but several say that they are the primary";
+        }
+    }
 }
 
 std::string membership_text(Membership membership, std::string_view announces) {

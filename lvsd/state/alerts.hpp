@@ -10,7 +10,13 @@
 
 namespace lvs::state {
 
-// Computes `totals` and `alerts` of the daemon.
+// Sets the state `failing` and adds `why` to the reason, unless the state is that or worse already.
+void mark_as_failing(Service& service, std::string_view why);
+
+// Computes `alerts` of the daemon. A service whose clients fail by one of them becomes `failing`.
+void find_alerts(Snapshot& snapshot, const Problems& problems);
+
+// Calls find_alerts(), and computes `totals` of the daemon.
 void sum_up(Snapshot& snapshot, const Problems& problems = {});
 
 inline constexpr std::size_t kMaxAlertsPerKind = 8;  // further alerts of a kind are summed up in one

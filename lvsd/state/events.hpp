@@ -79,6 +79,15 @@ private:
     std::uint64_t newest_ = 0;
 };
 
+// Asks the cluster's timeline for its newest events in a span. Times are microseconds since 1970.
+struct Query {
+    static constexpr std::uint32_t kMax = 2000;
+    std::uint64_t since = 0;
+    std::uint64_t until = 0;     // exclusive; 0: no end
+    std::uint64_t until_id = 0;  // events at `until` count if their position in the store is below this
+    std::uint32_t max = kMax;
+};
+
 // The fields for the log: sequence, subject, object, from, to, reason where there are any, and the details.
 [[nodiscard]] std::vector<Field> log_fields(const Event& event);
 

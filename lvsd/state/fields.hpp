@@ -125,6 +125,8 @@ void fields(V& visit, S& s) {
     visit("detail", s.detail);
     visit("command", s.command);
     visit("possible_cause", s.possible_cause);
+    visit("service", s.service);
+    visit("more", s.more);
 }
 
 template <class V, Either<Totals> S>
@@ -359,6 +361,7 @@ void fields(V& visit, S& s) {
     visit("recent_requests", s.recent_requests);
     visit("recent_errors", s.recent_errors);
     visit("recent_time_us", s.recent_time);
+    visit("time_us", s.time);
 }
 
 template <class V, Either<ServerInPool> S>
@@ -461,6 +464,8 @@ void fields(V& visit, S& s) {
     visit("strip_prefix", s.strips_prefix);
     visit("rewrite", s.rewrite);
     visit("responses", s.responses);
+    visit("failing", s.is_failing);
+    visit("failure", s.failure);
 }
 
 template <class V, Either<LateBindingStatus> S>
@@ -511,6 +516,7 @@ void fields(V& visit, S& s) {
     visit("full_nat", s.full_nat);
     visit("leaving", s.is_leaving);
     visit("queues", s.queues, kSilent);
+    visit("responses", s.responses, kSilent);
     visit("routes", s.routes, kSilent);
     visit("persistent", s.is_persistent);
     visit("merge_slashes", s.merges_slashes);

@@ -76,6 +76,7 @@ Overview overview_of(const Snapshot& snapshot, const Selection& selection) {
 }
 
 void sum_up(Snapshot& snapshot, const Problems& problems) {
+    find_alerts(snapshot, problems);
     Totals sum;
     for (const auto& service : snapshot.services) {
         sum.services += service.is_leaving ? 0 : 1;
@@ -91,7 +92,6 @@ void sum_up(Snapshot& snapshot, const Problems& problems) {
             sum.overrides += server.overrides.size();
     }
     snapshot.daemon.totals = sum;
-    snapshot.daemon.alerts = alerts_of(snapshot, problems);
 }
 
 }  // namespace lvs::state

@@ -125,6 +125,8 @@ constexpr std::array kCauses{
              "man lvsd.toml  # key_file of [cluster], interface of [sync]"},
     CauseRow{Cause::certificate, AlertKind::own_certificate, "a certificate must be replaced", "{0}",
              "lvsd --check; lvsctl plan"},
+    CauseRow{Cause::no_certificate, AlertKind::no_certificate, "clients of service {1} get no valid certificate", "{0}",
+             "lvsctl certificates"},
     CauseRow{Cause::acme, AlertKind::acme, "lvsd cannot get a certificate by ACME", "{0}", "lvsctl certificates"},
     CauseRow{Cause::proxy_resource, AlertKind::proxy, "lvsd-proxy lacks a file or a socket", "{0}",
              "man lvsd.toml  # access_log_file, webroot, transparent"},
@@ -141,6 +143,9 @@ constexpr std::array kCauses{
              "lvsctl release {1}"},
     CauseRow{Cause::state_not_stored, AlertKind::state_file,
              "lvsd cannot store its state, so a reboot would lose overrides and holds", "{0}",
+             "df /var/lib/lvsd  # or the directory of --state-dir"},
+    CauseRow{Cause::events_not_stored, AlertKind::state_file,
+             "lvsd cannot store its events, so the timeline may get a gap", "{0}",
              "df /var/lib/lvsd  # or the directory of --state-dir"},
     CauseRow{Cause::state_damaged, AlertKind::state_file, "the stored state was damaged, so a part of it may be lost",
              "{0}", "lvsctl servers; lvsctl routers; lvsctl certificates  # check them, then: lvsctl reload"},
@@ -172,11 +177,14 @@ Alert alert_of(const Problem& problem, const Cluster& cluster) {
     const auto filled = [&](std::string_view text) {
         return fmt::format(fmt::runtime(text), problem.detail, problem.subject, command_for_other_key(cluster));
     };
+    const bool is_about_service = problem.cause == Cause::obstacle || problem.cause == Cause::overloaded ||
+                                  problem.cause == Cause::no_certificate;
     return {.summary = filled(row.summary),
             .detail = filled(row.detail),
             .command = filled(row.command),
             .kind = row.kind,
-            .possible_cause = row.possible_cause};
+            .possible_cause = row.possible_cause,
+            .service = is_about_service ? problem.subject : ""};
 }
 
 }  // namespace lvs::state

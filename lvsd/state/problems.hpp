@@ -54,6 +54,7 @@ enum class Cause : std::uint8_t {
     sync,
     sync_exposed,
     certificate,
+    no_certificate,  // subject: the service
     acme,
     proxy_resource,
     proxy_descriptors,  // subject: a service that has many
@@ -61,6 +62,7 @@ enum class Cause : std::uint8_t {
     metrics,
     absent_hold,  // subject: the router
     state_not_stored,
+    events_not_stored,
     state_damaged,
 };
 inline constexpr Cause kLastCause = Cause::state_damaged;

@@ -136,6 +136,8 @@ struct Alert {
     bool is_urgent = false;                      // the severity of its kind
     WallTime since{};                            // zero: not known
     HostFault possible_cause = HostFault::none;  // explains the alert, if `lvsd --check` finds it
+    std::string service{};                       // empty: it is not about one service
+    std::uint64_t more = 0;                      // not 0: it stands for this many further alerts of its kind
     friend bool operator==(const Alert&, const Alert&) = default;
 };
 
@@ -426,13 +428,19 @@ struct Responses {
     std::uint64_t requests = 0, errors = 0;                // since lvsd has started
     std::uint64_t recent_requests = 0, recent_errors = 0;  // in the last 10 to 60 seconds
     Duration recent_time{};  // the mean: of a server until its head, of a route until the end
+    Duration time{};         // the sum since lvsd has started; it wraps at kLongestTime
+    static constexpr Duration kLongestTime = std::chrono::years(100);
     void add(const Responses& more) {
         const auto all = recent_requests + more.recent_requests;
         if (all != 0)
             recent_time +=
                 (more.recent_time - recent_time) * static_cast<std::int64_t>(1000 * more.recent_requests / all) / 1000;
-        *this = {requests + more.requests, errors + more.errors, all, recent_errors + more.recent_errors,
-                 std::chrono::floor<std::chrono::microseconds>(recent_time)};
+        *this = {requests + more.requests,
+                 errors + more.errors,
+                 all,
+                 recent_errors + more.recent_errors,
+                 std::chrono::floor<std::chrono::microseconds>(recent_time),
+                 (time + more.time) % kLongestTime};
     }
     friend bool operator==(const Responses&, const Responses&) = default;
 };
@@ -526,6 +534,8 @@ struct HttpRoute {
     RouteSecrets secrets{};                // not in the JSON; see with_secrets()
     std::uint32_t monitor = 0;             // as in the configuration
     std::vector<std::uint32_t> weights{};  // for `servers` in this pool; empty: their `effective_weight`
+    bool is_failing = false;               // many of its recent requests have failed
+    std::string failure{};                 // how: "the servers respond with status 5xx"
     friend bool operator==(const HttpRoute&, const HttpRoute&) = default;
 };
 
@@ -641,6 +651,10 @@ struct Service {
     std::vector<std::string> trusted_proxies{};
     Access access{};
     std::vector<Server> servers;
+    // The sum over `routes`, without the errors of routes that take no servers. In TCP and TLS mode: the connections, and
+    // those that no server has accepted.
+    Responses responses{};
+    std::string failure{};  // in TCP and TLS mode: as in HttpRoute; not in the JSON
     [[nodiscard]] bool has_routes() const { return mode == ServiceMode::tls || mode == ServiceMode::http; }
     [[nodiscard]] std::optional<Endpoint> first_address() const {
         if (addresses.empty()) return std::nullopt;

@@ -26,7 +26,7 @@ GROUPS = {
         "libboost1.81-dev", "libboost-json1.81-dev", "libtomlplusplus-dev", "libsystemd-dev",
         "libssl-dev", "libfmt-dev", "libcli11-dev", "libgtest-dev", "libgmock-dev", "libseccomp-dev",
         "libnghttp2-dev", "libpcre2-dev", "libncurses-dev", "libc-ares-dev", "libprotobuf-dev", "protobuf-compiler",
-        "zlib1g-dev", "libcrypt-dev", "libarchive-dev", "libpq-dev", "libmariadb-dev", "libsnmp-dev",
+        "zlib1g-dev", "libcrypt-dev", "libarchive-dev", "libsqlite3-dev", "libpq-dev", "libmariadb-dev", "libsnmp-dev",
     ),
     "clang": ("clang-19", "lld-19"),
     "sanitized": ("libclang-rt-19-dev",),

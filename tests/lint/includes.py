@@ -36,6 +36,7 @@ MAY_INCLUDE = {
     "checkers": {"runner"},
     "engine": {"config", "ipvs"},
     "metrics": {"state"},
+    "timeline": {"cluster", "state"},
     "dbus": {"state"},
     "ctl": {"config", "ipvs", "proxy", "state"},
     "announce": {"engine", "ipvs", "peers", "proxy", "state"},

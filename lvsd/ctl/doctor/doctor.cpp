@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <map>
 #include <utility>
 
@@ -22,6 +23,15 @@ std::string detail_of(const events::Event& event, std::string_view name) {
     return {};
 }
 
+// The failures that clients have now come first, then those that they would have after a failover or a restart.
+int rank_of(const Finding& finding) {
+    constexpr std::array kLater{AlertKind::no_standby, AlertKind::config_invalid, AlertKind::config_fork,
+                                AlertKind::config_behind};
+    if (!finding.is_urgent) return 2;
+    if (finding.kind == AlertKind::no_certificate) return -1;  // it is the cause of a failed self-check
+    return std::ranges::count(kLater, finding.kind) != 0 ? 1 : 0;
+}
+
 class Doctor {
 public:
     explicit Doctor(const Facts& facts) : facts_(facts) {}
@@ -31,6 +41,9 @@ public:
         if (!facts_.now) {
             add("lvsd does not answer on this machine", facts_.unreachable,
                 "systemctl start lvsd; journalctl -u lvsd -n 20");
+            out_.back().is_urgent = true;
+            if (!facts_.file.errors.empty()) out_.front().is_urgent = true;
+            std::ranges::stable_sort(out_, {}, rank_of);
             return std::move(out_);
         }
         for (const auto& alert : facts_.now->daemon.alerts)
@@ -42,12 +55,22 @@ public:
                 check_adverts_arrive(router, instance, name);
             }
         check_conflicts();
+        std::ranges::stable_sort(out_, {}, rank_of);
         return std::move(out_);
     }
 
 private:
     void add(std::string summary, std::string detail, std::string command) {
         out_.push_back({std::move(summary), std::move(detail), std::move(command)});
+    }
+
+    // The last finding stands for the first such alert, if there is one.
+    void take_rank(const std::function<bool(const Alert&)>& is_explained) {
+        const auto& alerts = facts_.now->daemon.alerts;
+        const auto found = std::ranges::find_if(alerts, is_explained);
+        if (found == alerts.end()) return;
+        out_.back().kind = found->kind;
+        out_.back().is_urgent = found->is_urgent;
     }
 
     // Whether `lvsd --check` has found this fault. Its warning is more precise than our own finding.
@@ -60,14 +83,19 @@ private:
 
     void check_file() {
         const auto& file = facts_.file;
-        if (!file.errors.empty())
+        if (!file.errors.empty()) {
             add(fmt::format("{} has {} error{}, so lvsd would not start with it", file.path, file.errors.size(),
                             file.errors.size() == 1 ? "" : "s"),
                 fmt::format("{}: {}", file.errors.front().place, file.errors.front().message),
                 fmt::format("lvsd --check --config {}", file.path));
-        for (const auto& warning : file.warnings)
+            if (facts_.now) take_rank([](const Alert& alert) { return alert.kind == AlertKind::config_invalid; });
+        }
+        for (const auto& warning : file.warnings) {
             add(warning.message, warning.place,
                 warning.command.empty() ? fmt::format("edit {}, then: lvsctl apply", file.path) : warning.command);
+            if (facts_.now && warning.host_fault != HostFault::none)
+                take_rank([&warning](const Alert& alert) { return alert.possible_cause == warning.host_fault; });
+        }
     }
 
     [[nodiscard]] bool is_reported(const Alert& alert) const {
@@ -159,6 +187,11 @@ std::vector<Finding> diagnose(const Facts& facts) {
 std::string findings_text(const std::vector<Finding>& findings, const View& view) {
     if (findings.empty()) return "No finding: this director is healthy.\n";
     Lines out;
+    if (const auto& worst = findings.front(); worst.is_urgent) {  // on one line, for a pager or a chat
+        wrap(out, {worst.summary + (worst.detail.empty() ? "" : ": ") + worst.detail, Style::bad}, kAnyWidth,
+             "Urgent: ");
+        out.emplace_back();
+    }
     for (std::size_t i = 0; i < findings.size(); ++i) {
         const auto& finding = findings[i];
         if (i != 0) out.emplace_back();
@@ -168,6 +201,30 @@ std::string findings_text(const std::vector<Finding>& findings, const View& view
         wrap(out, {finding.detail}, view.width, "   evidence: ", 13);
         wrap(out, {finding.command}, view.width, "   command:  ", 13);
     }
+    return to_text(out, view.color);
+}
+
+std::string untested_text(const Snapshot& snapshot, const View& view) {
+    std::vector<std::string> names;
+    for (const auto& service : snapshot.services) {
+        const auto takes_clients_path = [&](const Check& check) {
+            if (service.addresses.empty()) return snapshot.daemon.ipvs.via_entries != 0;
+            return check.target.starts_with(to_string(service.addresses.front()));
+        };
+        const auto is_untested = [&](const Server& server) {
+            return (server.forward == "dr" || server.forward == "tun") && !server.is_sorry &&
+                   std::ranges::none_of(server.checks, takes_clients_path);
+        };
+        if (!service.is_leaving && std::ranges::any_of(service.servers, is_untested)) names.push_back(service.name);
+    }
+    if (names.empty()) return {};
+    const auto more = names.size() == 1 ? "" : fmt::format(" and {} more", names.size() - 1);
+    Lines out;
+    wrap(out,
+         {fmt::format("whether the servers of {}{} answer on the VIP. Their responses bypass the director. "
+                      "To test that, add via = 'service' to the check.",
+                      names.front(), more)},
+         view.width, "Not tested: ");
     return to_text(out, view.color);
 }
 

@@ -36,6 +36,8 @@ struct Facts {
 [[nodiscard]] std::vector<Finding> diagnose(const Facts& facts);
 
 [[nodiscard]] std::string findings_text(const std::vector<Finding>& findings, const View& view);
+// Names the services whose responses pass neither this director nor a check. Empty: there is none.
+[[nodiscard]] std::string untested_text(const state::Snapshot& snapshot, const View& view);
 [[nodiscard]] std::string findings_json(const std::vector<Finding>& findings);
 
 }  // namespace lvs::ctl

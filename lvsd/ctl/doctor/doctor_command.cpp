@@ -67,8 +67,9 @@ public:
         for (auto& finding : findings)
             finding.command = for_this_host(std::move(finding.command));
         if (::geteuid() != 0) fmt::print(stderr, "lvsctl: only root can read the firewall, so it was not checked\n");
-        const int printed = context.json ? report_json(findings_json(findings))
-                                         : print_paged(findings_text(findings, view_of_terminal()), context.use_pager);
+        auto text = findings_text(findings, view_of_terminal());
+        if (facts.now) text += untested_text(*facts.now, view_of_terminal());
+        const int printed = context.json ? report_json(findings_json(findings)) : print_paged(text, context.use_pager);
         return printed != 0 ? kFailed : findings.empty() ? kDone : kFindings;
     }
 

@@ -49,6 +49,10 @@ void BusServer::show_events(const events::Stream& stream) {
     impl_->published.events = &stream;
 }
 
+void BusServer::on_timeline(std::function<void(const events::Query&, Reply)> handler) {
+    impl_->published.on_timeline = std::move(handler);
+}
+
 void BusServer::on_event() {
     impl_->bus.on_event();
     impl_->listener.on_event();

@@ -71,6 +71,8 @@ public:
 
     // Sets the event stream for Manager.ReadEvents() and the signal Event. The stream must outlive this object.
     void show_events(const events::Stream& stream);
+    // Answers Manager.Timeline(), at once or later.
+    void on_timeline(std::function<void(const events::Query&, Reply)> handler);
     // Sends the new events of the stream to the subscribers.
     void on_event();
 

@@ -35,7 +35,8 @@ struct Published {
     std::unique_ptr<const Objects> objects;
     const state::Trends* trends = nullptr;   // null: there are none
     const events::Stream* events = nullptr;  // null: there are none
-    std::size_t subscribers = 0;             // on the private socket
+    std::function<void(const events::Query&, Reply)> on_timeline;
+    std::size_t subscribers = 0;  // on the private socket
     bool is_watched_on_bus = false;
     CommandHandler on_command;
     std::function<void(bool)> before_answer;  // runs before a call is answered, to update `objects`

@@ -171,6 +171,17 @@ int set_user(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
     return sd_bus_reply_method_return(m, "");
 }
 
+// Everybody may read events.
+int read_timeline(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
+    events::Query query;
+    const int r = sd_bus_message_read(m, "tttu", &query.since, &query.until, &query.until_id, &query.max);
+    if (r < 0) return r;
+    auto& link = link_of(m);
+    if (!link.published().on_timeline) return refuse(m, ErrorName::not_ready, "lvsd is starting");
+    link.published().on_timeline(query, link.defer(m, send_answer));
+    return 1;
+}
+
 template <class C>
 Command without_arguments(Arguments&, const View&) {
     return C{};
@@ -316,6 +327,7 @@ std::vector<sd_bus_vtable> manager_commands() {
             command_row<read_add_server>("AddServer", "sa{sv}", "target\0options\0json\0"),
             command_row<read_remove_server>("RemoveServer", "sa{sv}", "target\0options\0json\0"),
             command_row<read_count>("CountConnections", "sa{sv}", "target\0options\0json\0"),
+            method_row("Timeline", "tttu", "s", "since\0until\0until_id\0max\0json\0", read_timeline),
             command_row<with_text<ClusterInit>>("ClusterInit", "s", "address\0json\0"),
             command_row<read_cluster_join>("ClusterJoin", "ssa{sv}", "address\0token\0options\0json\0"),
             command_row<with_text<ClusterRemove>>("ClusterRemove", "s", "member\0json\0"),

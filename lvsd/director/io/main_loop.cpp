@@ -244,6 +244,8 @@ Observed MainLoop::observe() {
 void MainLoop::on_step(Time begin, const Outbox& out) {
     if (out.patch) stats_.plan_duration.observe(monotonic_now() - begin);
     has_changed_ |= out.has_changed;
+    if (desired().is_running() && named_.catch_up(desired().checks.generation))
+        operators_.name_servers(*desired().config);
 }
 
 // The drivers that have no timer of their own poll, too.
@@ -314,6 +316,9 @@ state::Snapshot MainLoop::read_status(Extent extent) {
     auto unicast = readings.vrrp ? unicast_note(*readings.vrrp) : "";
     readings.check_info = [this](model::CheckId id) { return checks_->workers().find(id); };
     readings.proxy_totals = proxy_.totals();
+    for (const auto& [address, error] : proxy_.manager().refused())
+        readings.without_listener.insert(address);
+    readings.is_proxy_down = readings.without_listener.empty() && !proxy_.manager().error().empty();
     readings.has_former_proxy = proxy_.has_uncounted_former();
     auto out = director_->status(std::move(readings));
     if (!unicast.empty()) out.daemon.notes.push_back(std::move(unicast));
@@ -327,11 +332,13 @@ StatusPublisher::Snapshot MainLoop::publish(StatusPublisher::Cause cause) {
     const auto extent = is_wanted || !has_many_routes(*desired().config) ? Extent::full : Extent::summary;
     auto snapshot = std::make_shared<state::Snapshot>(read_status(extent));
     if (desired().is_serving()) operators_.set_status_line(status_line(*snapshot));
-    if (desired().is_serving()) operators_.emit_alerts(snapshot->daemon.alerts);
+    if (desired().is_serving() && extent == Extent::full) operators_.emit_alerts(snapshot->daemon.alerts);
+    if (desired().is_serving() && extent == Extent::summary) operators_.find_alerts_later();
     links_.channel().show(*snapshot, readings_.wall_offset_ns);
     if (extent == Extent::summary) return nullptr;
     stats_.certificates = desired().tls->expiries();
     recent_rates_.fill(snapshot->daemon.ipvs.counted, snapshot->taken, snapshot->services);
+    failing_since_.fill(*snapshot);
     operators_.show(snapshot);
     return snapshot;
 }

@@ -18,6 +18,7 @@
 #include "lvsd/director/io/operator_io.hpp"
 #include "lvsd/director/io/proxy_io.hpp"
 #include "lvsd/director/loop/loop.hpp"
+#include "lvsd/director/status/failing_services.hpp"
 
 namespace lvs::director {
 
@@ -69,6 +70,8 @@ private:
     metrics::Stats stats_;
     Readings readings_;  // the parts that stay between two snapshots
     RecentRates recent_rates_;
+    LastSeen named_;  // Desired::checks, which is new with every list of servers
+    FailingSince failing_since_;
     StatusPublisher publisher_;
 
     FileIo files_;

@@ -18,6 +18,8 @@ OperatorIo::OperatorIo(asio::io_context& loop, const Options& options, metrics::
       callbacks_(callbacks),
       refresh_(std::move(refresh)),
       watchdog_(loop, manager_, stats.loop_delay),
+      host_name_(options.name),
+      timeline_(loop, options.state_dir, callbacks, [this](const auto& alerts) { inherit_alerts(alerts); }),
       backlog_(loop, [this](events::Event event, Time when) { emit(std::move(event), when); }),
       notifier_(loop, options.runner_path, stats.notify, callbacks.emit),
       metrics_(loop, [this](metrics::Format format) { return scrape(format); }) {}
@@ -27,6 +29,10 @@ Result<void> OperatorIo::listen(const std::string& socket_path) {
     bus_->show_trends(trends_);
     bus_->on_call(refresh_);
     bus_->show_events(stream_);
+    bus_->on_timeline([this](const events::Query& query, dbus::Reply reply) {
+        const auto& shown = publisher_.shown();
+        timeline_.read(query, shown ? shown->cluster : state::Cluster(), std::move(reply));
+    });
     bus_->on_command([this](const dbus::Command& command, const dbus::Caller& caller, dbus::Reply reply) {
         on_command(command, caller, std::move(reply));
     });
@@ -43,6 +49,7 @@ void OperatorIo::close() {
     watchdog_.stop();
     metrics_.stop();
     bus_->stop();
+    timeline_.close();
 }
 
 // A metrics address that cannot be bound does not fail the reload, because no client traffic depends on it.
@@ -54,10 +61,12 @@ void OperatorIo::configure_outputs(const model::Config& config) {
         callbacks_.emit(events::daemon_event(ev::metrics_failed, Level::error, metrics_failure_->detail));
     }
     notifier_.configure(config);
+    timeline_.set_director(config.cluster.name.empty() ? host_name_ : config.cluster.name);
 }
 
 void OperatorIo::add_problems(state::Problems& out) const {
     add_error(out, state::Cause::notify, notifier_.failure());
+    add_error(out, state::Cause::events_not_stored, timeline_.failure());
     if (metrics_failure_) out.push_back(*metrics_failure_);
 }
 
@@ -98,9 +107,11 @@ void OperatorIo::show(StatusPublisher::Snapshot snapshot) {
 
 void OperatorIo::emit(events::Event event, Time when) {
     event.time = state::WallTime(Duration(wall_clock_ns_of(when)));
+    server_names_.add_to(event);
     const auto& told = stream_.append(std::move(event));
     ++stats_.events[told.name()];
     log(told.level, *told.id, told.log_message.empty() ? told.message : told.log_message, events::log_fields(told));
+    timeline_.add(told);
     bus_->on_event();
     notifier_.on_event(told);
     callbacks_.on_change();
@@ -110,12 +121,26 @@ void OperatorIo::emit_alerts(const std::vector<state::Alert>& alerts) {
     const auto now = monotonic_now();
     for (auto& event : alerts_.update(now, alerts))
         emit(std::move(event), now);
-    const auto due = alerts_.deadline();
-    if (!due) return;
-    alert_timer_.expires_after(*due - now);
+    alerts_due_.reset();
+    if (const auto due = alerts_.deadline()) find_alerts_at(*due);
+}
+
+void OperatorIo::find_alerts_later() {
+    if (!alerts_due_) find_alerts_at(monotonic_now() + std::chrono::seconds(5));
+}
+
+void OperatorIo::find_alerts_at(Time time) {
+    alerts_due_ = time;
+    alert_timer_.expires_after(time - monotonic_now());
     alert_timer_.async_wait([this](error_code error) {
-        if (!error) callbacks_.on_change();
+        if (!error && std::exchange(alerts_due_, std::nullopt)) publisher_.show(StatusPublisher::Cause::request);
     });
+}
+
+void OperatorIo::inherit_alerts(const std::vector<events::AlertName>& alerts) {
+    for (const auto& alert : alerts)
+        alerts_.inherit(alert);
+    if (!alerts.empty()) callbacks_.on_change();
 }
 
 void OperatorIo::carry_out(const LogWarning& line) {
@@ -138,6 +163,7 @@ void OperatorIo::on_stopping() {
     manager_.stopping();
     publisher_.stop();
     alert_timer_.cancel();
+    alerts_due_.reset();
 }
 
 void OperatorIo::set_status_line(std::string line) {

@@ -16,10 +16,12 @@
 #include "lvsd/director/io/callbacks.hpp"
 #include "lvsd/director/io/change_backlog.hpp"
 #include "lvsd/director/io/drivers/notifier.hpp"
+#include "lvsd/director/io/drivers/timeline_writer.hpp"
 #include "lvsd/director/io/run.hpp"
 #include "lvsd/director/io/status_publisher.hpp"
 #include "lvsd/director/io/watchdog.hpp"
 #include "lvsd/director/loop/drivers.hpp"
+#include "lvsd/director/status/server_names.hpp"
 #include "lvsd/metrics/io/server.hpp"
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/state/alert_events.hpp"
@@ -46,11 +48,14 @@ public:
     void carry_out(const EmitChanges& many) override { backlog_.add(monotonic_now(), many.changes); }
     void carry_out(const LogWarning& line) override;
     void carry_out(const Reply& reply) override;
+    void carry_out(timeline::Letter& letter) override { timeline_.receive(std::move(letter)); }
     void flush_events() override { backlog_.emit_all(); }
     void await_notify_programs() override;
 
     void emit(events::Event event, Time when);                  // every event passes through here
     void emit_alerts(const std::vector<state::Alert>& alerts);  // if one has begun or ended
+    void find_alerts_later();                                   // the last snapshot was a summary, which lacks some
+    void name_servers(const model::Config& config) { server_names_.configure(config); }  // in events
     void show(StatusPublisher::Snapshot snapshot);
     [[nodiscard]] bool is_watched() const { return bus_->is_watched(); }
     void set_status_line(std::string line);
@@ -59,6 +64,8 @@ public:
     void add_problems(state::Problems& out) const;
 
 private:
+    void find_alerts_at(Time time);
+    void inherit_alerts(const std::vector<events::AlertName>& alerts);
     void on_command(const dbus::Command& command, const dbus::Caller& caller, dbus::Reply reply);
     [[nodiscard]] metrics::Exposition scrape(metrics::Format format);
     [[nodiscard]] std::optional<metrics::Resource> page(std::string_view target);
@@ -76,6 +83,10 @@ private:
     events::Stream stream_;
     events::AlertEvents alerts_;
     asio::steady_timer alert_timer_{loop_};
+    std::optional<Time> alerts_due_;
+    std::string host_name_;
+    ServerNames server_names_;
+    TimelineWriter timeline_;
     ChangeBacklog backlog_;
     state::Trends trends_;
     std::optional<dbus::BusServer> bus_;

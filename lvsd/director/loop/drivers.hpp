@@ -136,6 +136,7 @@ public:
     virtual void carry_out(const EmitChanges& many) = 0;
     virtual void carry_out(const LogWarning& line) = 0;
     virtual void carry_out(const Reply& reply) = 0;
+    virtual void carry_out(timeline::Letter& letter) = 0;
     virtual void flush_events() = 0;
     virtual void await_notify_programs() = 0;  // asks for a turn when the last one has ended
 };

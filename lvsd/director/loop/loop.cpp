@@ -194,6 +194,7 @@ void Loop::carry_out(Effect& effect) {
         [this](EmitChanges& many) { drivers_.operators.carry_out(many); },
         [this](LogWarning& line) { drivers_.operators.carry_out(line); },
         [this](Reply& reply) { drivers_.operators.carry_out(reply); },
+        [this](timeline::Letter& letter) { drivers_.operators.carry_out(letter); },
         [this](ReadConfig& read) { drivers_.files.carry_out(read, *desired_.files); },
         [this](WriteFiles& write) { drivers_.files.carry_out(write); },
         [this](cluster::LinkCommand& command) { drivers_.links.carry_out(command); },

@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 #include "lvsd/base/messages.hpp"
@@ -32,7 +33,8 @@ proxy::Counts sum_of(const Outliers::Part& part) {
 // The counters begin again if the service or the server has been away.
 void take_sample(Time now, Outliers::Part& part, const proxy::Counts& total) {
     const auto before = std::exchange(part.seen, total);
-    if (total.duration.count() > before.duration.count() && !part.ejected_until) {
+    const bool has_news = total.duration.count() > before.duration.count() || total.responses[5] > before.responses[5];
+    if (has_news && !part.ejected_until) {
         auto& counts = part.recent.emplace_back(now, total).second;
         const auto minus = [](std::uint64_t a, std::uint64_t b) { return a - std::min(a, b); };
         std::ranges::transform(total.responses, before.responses, counts.responses.begin(), minus);
@@ -44,6 +46,21 @@ void take_sample(Time now, Outliers::Part& part, const proxy::Counts& total) {
         left -= part.recent.front().second.duration.count();
         if (age < kShortWindow || (age < kLongWindow && left < kWanted)) break;
     }
+}
+
+// With late binding, a request without a status is one that the kernel has taken over.
+void judge_failure(Outliers::Part& part, bool binds_late) {
+    constexpr std::uint64_t kEnough = 10;
+    const auto sum = sum_of(part);
+    const auto requests = sum.duration.count() + (binds_late ? sum.responses[0] : 0);
+    const auto errors = sum.responses[5];
+    const auto lost = errors + (binds_late ? 0 : sum.responses[0]);
+    const auto reaches = [requests](std::uint64_t count, std::uint64_t least, std::uint64_t percent) {
+        return count >= least && 100 * count >= percent * requests;
+    };
+    const bool begins = reaches(errors, kEnough, 40) || reaches(errors, kFewest, 100) || reaches(lost, kEnough, 90);
+    const bool goes_on = reaches(errors, 1, 20) || reaches(lost, 1, 80);
+    part.is_failing = part.is_failing ? goes_on : begins;
 }
 
 // The recent requests of one server.
@@ -97,6 +114,12 @@ struct Neighbourhood {
 
 }  // namespace
 
+proxy::Counts connections_as_requests(const proxy::Counts& whole) {
+    auto out = whole;
+    out.duration.buckets.front() = whole.flow.opened;
+    return out;
+}
+
 // One update of one service.
 struct Outliers::Step {
     Time now;
@@ -107,7 +130,8 @@ struct Outliers::Step {
     std::vector<events::Event>& out;
 
     Part* sample(std::uint64_t key) {
-        const auto total = total_of(status.config->name, key);
+        proxy::Counts total = total_of(status.config->name, key);
+        if (key == proxy::kWholeService) total = connections_as_requests(total);
         auto node = former.extract(key);
         if (node.empty() && total.duration.count() == 0) return nullptr;
         auto& part = parts[key] = node.empty() ? Part() : std::move(node.mapped());
@@ -132,6 +156,21 @@ struct Outliers::Step {
                                  fmt::format("server {} {} pool {} of {}{}{}", to_string(server), what, pool,
                                              status.config->name, part.fault.empty() ? "" : ": ", part.fault),
                                  {{"service", status.config->name}, {"server", to_string(server)}, {"pool", pool}}));
+    }
+
+    // Returns whether the route has had requests for its pool. `respond = 503` is the operator's will, and no failure.
+    bool update_route(const model::HttpRoute& route, const HungServers& hung) {
+        const auto key = proxy::stats_key(name_of(route));
+        auto* part = sample(key);
+        const auto* to = std::get_if<model::ToPool>(&route.action);
+        const auto patience = std::max<Duration>(route.settings.timeout / 2, kShortWindow);
+        const bool hangs = to != nullptr && hung.has_hung_since(now - patience, status, to->pool);
+        if (hangs) part = &parts[key];
+        if (part == nullptr) return false;
+        judge_failure(*part, status.late != engine::Late::no);
+        part->hangs = hangs;
+        part->is_failing = to != nullptr && (part->is_failing || hangs);
+        return to != nullptr;
     }
 
     void update_pool(std::size_t pool) {
@@ -175,21 +214,27 @@ struct Outliers::Step {
 void Outliers::update(Time now, const engine::Engine& engine, const ProxyTotals& total_of,
                       std::vector<events::Event>& out) {
     auto former = std::exchange(services_, {});
+    auto former_hung = std::exchange(hung_, {});
     for (const auto* status : engine.service_list()) {
         const auto& config = *status->config;
-        if (!config.runs_on(model::Planes::http) || status->is_leaving) continue;
+        if (!config.runs_on(model::Planes::proxy) || status->is_leaving) continue;
         Step step{now, *status, total_of, services_[config.name], std::move(former[config.name]), out};
+        if (!config.runs_on(model::Planes::http)) {
+            if (auto* whole = step.sample(proxy::kWholeService)) judge_failure(*whole, false);
+            continue;
+        }
+        auto& hung = hung_[config.name] = std::move(former_hung[config.name]);
+        hung.update(now, *status, [&](std::uint64_t part) { return total_of(config.name, part); });
         std::set<std::uint32_t> used;
         for (const auto& route : config.routes)
-            if (step.sample(proxy::stats_key(name_of(route))) != nullptr && takes_servers(route))
-                used.insert(std::get<model::ToPool>(route.action).pool);
+            if (step.update_route(route, hung)) used.insert(std::get<model::ToPool>(route.action).pool);
         for (const auto pool : used)
             step.update_pool(pool);
     }
     std::vector<Outlier> found;
     for (const auto& [service, parts] : services_)
         for (const auto& [key, part] : parts)
-            if (!part.fault.empty() || part.ejected_until)
+            if (!part.fault.empty() || part.ejected_until || part.is_failing)
                 found.emplace_back(service, key, part.ejected_until.has_value());
     outliers_.set(std::move(found));
 }
@@ -199,6 +244,16 @@ const Outliers::Part* Outliers::find(const std::string& service, std::uint64_t p
     if (parts == services_.end()) return nullptr;
     const auto found = parts->second.find(part);
     return found == parts->second.end() ? nullptr : &found->second;
+}
+
+bool Outliers::is_failing(const std::string& service, std::uint64_t part) const {
+    const auto* found = find(service, part);
+    return found != nullptr && found->is_failing;
+}
+
+proxy::Counts Outliers::recent(const std::string& service, std::uint64_t part) const {
+    const auto* found = find(service, part);
+    return found == nullptr ? proxy::Counts() : sum_of(*found);
 }
 
 bool Outliers::is_ejected(const std::string& service, std::uint64_t part) const {
@@ -212,13 +267,20 @@ state::Responses Outliers::responses(const std::string& service, std::uint64_t p
     const auto errors_in = [is_route](const proxy::Counts& counts) {
         return counts.responses[5] + (is_route ? 0 : counts.responses[0]);
     };
-    const auto* found = find(service, part);
-    const auto recent = found == nullptr ? proxy::Counts() : sum_of(*found);
-    const auto count = recent.duration.count();
-    const std::chrono::duration<double> mean(count == 0 ? 0 : recent.duration.seconds / static_cast<double>(count));
-    return {total.duration.count(), errors_in(total), count, errors_in(recent),
-            std::chrono::duration_cast<std::chrono::microseconds>(
-                std::clamp<std::chrono::duration<double>>(mean, {}, std::chrono::days(1)))};
+    using Seconds = std::chrono::duration<double>;
+    const auto time_of = [](double value) {
+        const auto wrapped = std::fmod(value, Seconds(state::Responses::kLongestTime).count());
+        return std::chrono::duration_cast<std::chrono::microseconds>(Seconds(wrapped > 0 ? wrapped : 0));
+    };
+    const auto latest = recent(service, part);
+    const auto count = latest.duration.count();
+    const auto mean = time_of(count == 0 ? 0 : latest.duration.seconds / static_cast<double>(count));
+    return {total.duration.count(),
+            errors_in(total),
+            count,
+            std::min(count, errors_in(latest)),
+            std::min<Duration>(mean, std::chrono::days(1)),
+            time_of(total.duration.seconds)};
 }
 
 }  // namespace lvs::director

@@ -245,6 +245,24 @@ void show_queue(const std::string& pool, bool has_limit, const proxy::StatsTable
         {pool, total.active, total.flow.opened, total.responses[proxy::kRejected], total.responses[proxy::kAbandoned]});
 }
 
+// The servers' own counters tell their errors from those that lvsd-proxy has made.
+std::string failure_of(const state::Service& service, const state::HttpRoute& route, const Outliers& outliers) {
+    if (outliers.find(service.name, proxy::stats_key(route.name))->hangs)
+        return "the servers take requests, and do not respond";
+    const auto own = outliers.recent(service.name, proxy::stats_key(route.name)).responses;
+    if (own[0] > own[5]) return "its clients give up before the servers respond";
+    std::uint64_t errors = 0, silences = 0;
+    for (const auto& server : route.servers) {
+        const auto part = proxy::stats_key(proxy::pool_key(route.pool), proxy::stats_key(server));
+        const auto counts = outliers.recent(service.name, part).responses;
+        errors += counts[5];
+        silences += counts[0];
+    }
+    if (4 * (errors + silences) < own[5]) return "no server was free: all were at their limit or out of use";
+    return errors > silences ? "the servers respond with status 5xx"
+                             : "the servers refuse or close connections, time out, or send invalid responses";
+}
+
 // Returns the servers that get requests only from other pools.
 std::vector<Endpoint> show_pool(const engine::ServiceStatus& status, std::size_t pool, const ProxyTotals& total_of,
                                 const Outliers& outliers, state::Service& out) {
@@ -340,6 +358,11 @@ void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_o
     const auto& config = *status.config;
     const auto whole = total_of(config.name, proxy::kWholeService);
     add_traffic(out.traffic, whole);
+    const bool is_http = config.runs_on(model::Planes::http);
+    if (!is_http)
+        out.responses = outliers.responses(config.name, proxy::kWholeService, connections_as_requests(whole), true);
+    if (outliers.is_failing(config.name, proxy::kWholeService))
+        out.failure = "the servers refuse or ignore its connections";
     std::uint64_t to_servers = 0;  // with the connections of former processes
     for (auto& server : out.servers) {
         const auto total = total_of(config.name, proxy::stats_key(server.address));
@@ -369,6 +392,11 @@ void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_o
         const auto total = total_of(config.name, key);
         auto& shown = out.routes.emplace_back(shown_route(config, route, total));
         shown.responses = outliers.responses(config.name, key, total, true);
+        shown.is_failing = outliers.is_failing(config.name, key);
+        if (shown.is_failing) shown.failure = failure_of(out, shown, outliers);
+        auto share = shown.responses;
+        if (!takes_servers(route)) share.errors = share.recent_errors = 0;
+        if (is_http) out.responses.add(share);
         const auto* to = std::get_if<model::ToPool>(&route.action);
         if (to == nullptr || to->pool >= status.pools.size()) continue;
         shown.standby = standby[to->pool];

@@ -8,6 +8,7 @@
 #include <map>
 
 #include "lvsd/director/status/check_command.hpp"
+#include "lvsd/director/status/failing_services.hpp"
 #include "vrrp/describe.hpp"
 
 namespace lvs::director {
@@ -490,7 +491,9 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
     }
     out.daemon.absent_overrides = absent_overrides(engine);
     out.certificates = readings.certificates;
-    state::sum_up(out, with_failures_of(vrrp, readings.problems));
+    auto problems = with_failures_of(vrrp, readings.problems);
+    mark_failing_services(readings, engine, out, problems);
+    state::sum_up(out, problems);
     if (readings.extent == Extent::summary) std::erase_if(out.daemon.alerts, std::not_fn(state::is_local));
     return out;
 }

@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 
 #include "checkers/wire.hpp"
@@ -47,6 +48,9 @@ struct Readings {
     std::function<const checkers::CheckInfo*(model::CheckId)> check_info{};
     ProxyTotals proxy_totals{};
     const Outliers* outliers = nullptr;
+    std::set<Endpoint> without_listener{};        // lvsd cannot listen there
+    std::set<std::string> without_certificate{};  // services
+    bool is_proxy_down = false;
     bool has_former_proxy = false;
     bool lacks_ipvs = false;  // the cause of daemon.ipvs.last_error
     Extent extent = Extent::full;

@@ -76,6 +76,7 @@ void TlsAgent::update(Time now, const Observed& observed, bool has_rollout) {
 void TlsAgent::describe(Readings& readings) const {
     tls_.add_problems(readings.problems);
     readings.certificates = tls_.shown();
+    readings.without_certificate = tls_.files().services_without(engine_.config());
 }
 
 }  // namespace lvs::director

@@ -55,6 +55,9 @@ public:
     [[nodiscard]] bool was_unread() const { return final_status_ == 503; }  // by every server
     [[nodiscard]] bool has_lost_idle() const { return has_lost_idle_; }     // see Loss::was_idle
     [[nodiscard]] int final_status() const { return final_status_; }        // for the client, if no server is left
+    [[nodiscard]] bool has_reached_nobody() const {                         // although it has tried
+        return !failed_.empty() && state_ != State::connected && final_status_ == 503;
+    }
 
 private:
     static constexpr std::uint8_t kMaxRepeats = 3;  // for a request whose server has not failed

@@ -100,6 +100,7 @@ public:
     void adopt(Fd descriptor);
     void detach();  // the processes take no more clients, and end when their connections have ended
     void stop();
+    [[nodiscard]] const std::map<Endpoint, Error>& refused() const { return refused_; }  // it cannot listen there
 
 private:
     using Reported = std::map<std::uint32_t, Time>;  // when a wire::Shortage last had the service with this id

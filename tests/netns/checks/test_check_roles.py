@@ -22,7 +22,9 @@ SECRET, NEXT_SECRET = "first pa$$,word", "second-password"
 
 @pytest.fixture
 def cluster(make_cluster):
-    return make_cluster(topology.dr(directors=1, servers=2, clients=0))
+    made = make_cluster(topology.dr(directors=1, servers=2, clients=0))
+    made["d1"].run(["ip", "-batch", "-"], input="".join(f"address add 198.51.100.{n} dev lo\n" for n in range(1, 10)))
+    return made
 
 
 def services(port: int, checks: dict[str, str], more: str = "") -> str:
@@ -90,7 +92,7 @@ def test_postgres_and_a_promotion(folder, cluster):
 
     _databases.psql(s2, "select pg_promote()")
     assert "of one" in wait_for(lambda: alerts(director, "two-primaries"), 30, "both are primary")[0]["summary"]
-    wait_states(director, one="up: up standby")
+    wait_states(director, one="degraded: up standby")
     primary.stop(timeout=60)
     wait_states(director, one="degraded: down up")
     assert not alerts(director, "two-primaries")

@@ -67,6 +67,7 @@ def test_a_dead_server_stays_out_across_a_reload(cluster):
 
 
 def test_the_last_server_to_die_brings_none_up(cluster):
+    cluster["d1"].run(["ip", "address", "add", cluster.topology.vip, "dev", "lo"])
     site = Site(cluster, 'interval = "1h"')
     for each in (site.listener, site.idle, site.other):
         each.close()

@@ -2,6 +2,7 @@
 """The alert rules on series made up for them: when they fire and when they do not."""
 
 import json
+import re
 import subprocess
 
 from labkit.paths import ROOT
@@ -52,6 +53,15 @@ def test_what_a_director_says_about_the_other_one_is_an_alert(tmp_path):
     check_alerts(tmp_path, healthy + gone, dict.fromkeys(names, []) | {"LvsdPeerGone": ["west"]})
     both = peers("west", up=1, ready=0, contested_routers=1)
     check_alerts(tmp_path, healthy + both, {"LvsdPeerGone": [], "LvsdPeerNotReady": ["west"], "LvsdTwoMastersSeen": ["west"]})
+
+
+def test_every_urgent_kind_fires_a_rule(tmp_path):
+    kinds = re.findall(r'"([a-z-]+)",\s+Severity::urgent', (ROOT / "lvsd/state/alert_kinds.hpp").read_text())
+    own = {"LvsdNoLease": ["no-lease"], "LvsdTwoPrimaries": ["two-primaries"], "LvsdAddressUnassigned": ["address-unassigned"],
+           "LvsdClientsFail": ["no-answers", "source-port-exhausted", "source-blocked"]}
+    assert "route-failing" in kinds
+    series = [{"series": f'lvsd_alert{{cluster="{kind}", kind="{kind}", urgent="yes"}}', "values": "1x10"} for kind in kinds]
+    check_alerts(tmp_path, series, own | {"LvsdUrgent": sorted(set(kinds).difference(*own.values()))})
 
 
 def test_the_alerts_of_the_witness(tmp_path):

@@ -22,7 +22,7 @@ address = "[2001:db8::10]:80"
 servers = ["[::1]:9"]
 """
 SERVERS = {"shop/127.0.0.1:9", "shop/127.0.0.1:10", "shop6/[::1]:9"}
-COMMANDS = {"status", "health", "top", "services", "servers", "routers", "checks", "trace", "doctor", "watch", "plan", "apply", "drain",
+COMMANDS = {"status", "health", "top", "services", "servers", "routers", "checks", "trace", "doctor", "events", "watch", "plan", "apply", "drain",
             "undrain", "reinstate", "enable", "disable", "maintenance", "failover", "hold", "release", "weight", "config", "import", "version",
             "leave", "return", "switchover", "certificates", "cluster", "confirm", "history", "rollback", "server",
             "reload", "takeover", "backup", "restore"}

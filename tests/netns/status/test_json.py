@@ -32,7 +32,7 @@ routes = [{{ servers = ["127.0.0.1:9", "127.0.0.1:10"] }}]
 # Every command, with its arguments.
 READS = {"status": "", "top": "", "services": "", "servers": "", "routers": "", "checks": "", "certificates": "", "version": "",
          "trace": "http://example.org/", "doctor": "", "health": "--live", "watch": "--no-follow --last 1", "plan": "", "history": "", "cluster": "",
-         "config check": "lvsd.toml", "import": "table"}
+         "config check": "lvsd.toml", "import": "table", "events": "--last 1"}
 CHANGES = {"certificates renew": "",
            "apply": "", "confirm": "", "rollback": "", "drain": SERVER, "undrain": SERVER, "enable": SERVER, "disable": SERVER,
            "maintenance": SERVER, "weight": f"{SERVER} 5", "server add": ADDED, "server remove": ADDED, "failover": "", "hold": "",

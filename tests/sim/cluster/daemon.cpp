@@ -329,6 +329,7 @@ void Daemon::on_stopping() {
 void Daemon::carry_out(Emit& one) {
     world_.say(&host_, one.event.message);
     world_.note_transition(host_, one.event);
+    record(one.event);
 }
 
 void Daemon::carry_out(const Reply& reply) {

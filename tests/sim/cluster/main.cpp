@@ -59,6 +59,8 @@ public:
         if (seed_ % kClaimsEvery == 3)
             for (const auto history : {&World::run_claims, &World::run_trackers})
                 if (auto failure = attempt_apart(history, with_transcript_); !failure.empty()) return failure;
+        if (seed_ % 32 == 5)
+            if (auto failure = attempt_apart(&World::run_timeline, with_transcript_); !failure.empty()) return failure;
         if (seed_ % kWatchEvery == 2)
             if (auto failure = attempt_apart(refuse_watch, with_transcript_); !failure.empty()) return failure;
         if (!with_transcript_) return attempt(actions_, false);

@@ -179,6 +179,7 @@ void World::check_request(Host& host, const state::Service& service, const state
 }
 
 void World::check_requests(Host& host, const state::Snapshot& status) {
+    check_unserved(host, status);
     if (!host.daemon->is_at_rest()) return;
     for (const auto& service : status.services) {
         if (service.mode == state::ServiceMode::ipvs || service.is_leaving || service.protocol != "tcp") continue;

@@ -29,6 +29,7 @@
 #include "lvsd/model/pools.hpp"
 #include "lvsd/peers/bulk_sync.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
+#include "lvsd/timeline/io/timeline.hpp"
 #include "tests/sim/cluster/certificates.hpp"
 #include "tests/sim/cluster/proxy.hpp"
 #include "tests/sim/random.hpp"
@@ -260,6 +261,7 @@ public:
     [[nodiscard]] std::vector<std::string> secrets() const;  // that its replication link accepts
     [[nodiscard]] Time started() const { return started_; }
     [[nodiscard]] bool is_at_rest() const { return !is_awake_; }
+    [[nodiscard]] timeline::Timeline& own_timeline();  // only with World::timelines
     [[nodiscard]] Proxy& worker() { return proxy_; }
     [[nodiscard]] proxy::StatsTable::Total count_requests(const std::string& service, std::uint64_t part) const;
 
@@ -336,6 +338,14 @@ private:
     void watch_certificates(const director::Files&) override;
     void write_store(const director::Versioned<cluster::Store>& store) override;
     [[nodiscard]] cluster::Store read_store() const;
+
+    // timeline.cpp
+    void carry_out(timeline::Letter& letter) override;
+    void record(events::Event event);
+    [[nodiscard]] timeline::Clocks clocks() const;
+    void flush_timeline();
+    std::uint64_t events_ = 0;
+    std::optional<timeline::Timeline> timeline_;
 
     // networks.cpp
     void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes) override;
@@ -483,6 +493,12 @@ public:
     } provider;
 
     void run_trackers();  // trackers.cpp; in place of run()
+
+    // timeline.cpp
+    void run_timeline();  // in place of run()
+    void check_timelines();
+    void check_unserved(Host& host, const state::Snapshot& status) const;
+    std::string timelines;  // the folder with their files; empty: the directors have none
 
     // moves.cpp
     void check_drained(Host& host, const Router& router);

@@ -51,6 +51,20 @@ protected:
     Facts facts_;
 };
 
+TEST(Untested, NamesDirectRoutingWithoutACheckThroughTheService) {
+    state::Snapshot snapshot;
+    auto& service = snapshot.services.emplace_back();
+    service.name = "dns";
+    service.addresses = {{*IpAddress::parse("192.0.2.10"), 53}};
+    auto& server = service.servers.emplace_back();
+    server.checks.emplace_back().target = "192.0.2.11:53";
+    EXPECT_EQ(untested_text(snapshot, {}), "");
+    server.forward = "dr";
+    EXPECT_TRUE(untested_text(snapshot, {}).starts_with("Not tested: whether the servers of dns answer on the VIP"));
+    server.checks.emplace_back().target = "192.0.2.10:53 to 192.0.2.11:53, mark 1";
+    EXPECT_EQ(untested_text(snapshot, {}), "");
+}
+
 TEST_F(Doctors, FindNothingWhereAllIsWell) {
     EXPECT_THAT(found(), IsEmpty());
     EXPECT_EQ(findings_text({}, {}), "No finding: this director is healthy.\n");

@@ -65,8 +65,8 @@ TEST(Sentences, CanBeReplacedByTheirHashes) {
             ASSERT_EQ(advice_with_hash, advice) << sentence;
             seen.insert(kinds.begin(), kinds.end());
         }
-    // The JSON lacks the fact behind the first, and the second needs two equal counters.
-    seen.insert({state::AlertKind::two_primaries, state::AlertKind::route_failing});
+    // The JSON lacks the fact behind this one.
+    seen.insert(state::AlertKind::two_primaries);
     for (const auto& kind : state::kAlertKinds)
         EXPECT_TRUE(seen.contains(kind.value)) << "no generated state has the alert " << kind.text;
 }

@@ -69,6 +69,33 @@ struct RoutedSite : testing::Test {
     std::vector<events::Event> events;
 };
 
+TEST_F(RoutedSite, ARouteFailsWithMostOfItsRequestsAndDoesNotFlap) {
+    configure_three("");
+    for (const auto& [second, third, fails] : {std::tuple(kGood, kFailing, false), std::tuple(kFailing, kFailing, true),
+                                               std::tuple(kGood, kFailing, true), std::tuple(kGood, kGood, false)}) {
+        run(15s, {kGood, second, third});
+        EXPECT_EQ(shown().routes.at(0).is_failing, fails);
+    }
+}
+
+TEST_F(RoutedSite, WaitingRequestsAreAFailureAndOpenStreamsAreNot) {
+    configure("routes = [{ name = 'r', servers = ['10.0.0.1:1'] }]");
+    totals[proxy::kWholeService].active = 1;
+    auto& server = totals[proxy::stats_key(Endpoint{*IpAddress::parse("10.0.0.1"), 1})];
+    const auto fails_after = [&](int seconds, std::uint64_t requests, int responses) {
+        for (int i = 0; i < seconds; ++i) {
+            server.active = server.flow.opened += requests;
+            run(1s, {kGood, kGood, kGood}, responses);
+        }
+        return shown().routes.at(0).is_failing;
+    };
+    EXPECT_FALSE(fails_after(40, 1, 1));
+    EXPECT_FALSE(fails_after(90, 0, 0));
+    EXPECT_FALSE(fails_after(25, 1, 0));
+    EXPECT_TRUE(fails_after(10, 1, 0));
+    EXPECT_FALSE(fails_after(1, 1, 1));
+}
+
 TEST_F(RoutedSite, ShowsAFailingAndASlowServerAndForgetsThemWhenTheyRecover) {
     configure_three("");
     run(3s, {kGood, kFailing, kSlow});

@@ -25,7 +25,6 @@ std::vector<std::uint64_t> read(const Stream& stream, std::uint64_t after) {
 
 TEST(AlertEvents, ALastingUrgentAlertBeginsAndEndsOnce) {
     const std::vector<state::Alert> alerts{{"two", "", "", state::AlertKind::two_primaries, true},
-                                           {"has its own event", "", "", state::AlertKind::service_down, true},
                                            {"not urgent", "", "", state::AlertKind::clock, false}};
     AlertEvents events;
     EXPECT_TRUE(events.update(Time{}, alerts).empty());
@@ -37,7 +36,30 @@ TEST(AlertEvents, ALastingUrgentAlertBeginsAndEndsOnce) {
     EXPECT_EQ(begun[0].level, Level::warning);
     EXPECT_TRUE(events.update(due, alerts).empty());
     EXPECT_FALSE(events.deadline());
-    EXPECT_EQ(events.update(due, {}).at(0).message, "resolved: two");
+    EXPECT_TRUE(events.update(due, {}).empty());
+    EXPECT_TRUE(events.update(due, alerts).empty()) << "a short pause is no end";
+    EXPECT_TRUE(events.update(due, {}).empty());
+    EXPECT_EQ(events.update(events.deadline().value(), {}).at(0).message, "resolved: two");
+}
+
+TEST(AlertEvents, EveryKindMakesThem) {
+    std::vector<state::Alert> alerts;
+    for (const auto& kind : state::kAlertKinds)
+        alerts.push_back({"text", "", "", kind.value, true});
+    AlertEvents events;
+    EXPECT_TRUE(events.update(Time{}, alerts).empty());
+    EXPECT_EQ(events.update(Time(kRestartPatience), alerts).size(), alerts.size());
+}
+
+TEST(AlertEvents, OneThatLosesItsPlaceInTheListHasNotEnded) {
+    state::Alert alert{"web", "", "", state::AlertKind::service_down, true};
+    AlertEvents events;
+    std::vector<std::string> told;
+    for (alert.more = 0; alert.more < 4; alert.summary = std::to_string(++alert.more) + " more")
+        for (const auto step : {2 * alert.more, 2 * alert.more + 1})
+            for (const auto& each : events.update(Time(static_cast<int>(step) * kAlertPatience), {alert}))
+                told.push_back(each.message);
+    EXPECT_EQ(told, (std::vector<std::string>{"web", "1 more"}));
 }
 
 TEST(Stream, NumbersFromOneWithoutGaps) {

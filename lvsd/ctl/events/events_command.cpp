@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvsctl events: prints the timeline of the cluster.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+
+#include "lvsd/ctl/command.hpp"
+#include "lvsd/ctl/events/timeline.hpp"
+#include "lvsd/ctl/outcome.hpp"
+#include "lvsd/ctl/patterns.hpp"
+
+namespace lvs::ctl {
+namespace {
+
+std::string detail_in(const TimelineEvent& each, std::string_view name) {
+    for (const auto& [key, value] : each.watched.event.details)
+        if (key == name) return value;
+    return {};
+}
+
+// Each event is one line, for grep.
+std::string timeline_text(const Timeline& timeline, const View& view) {
+    if (timeline.events.empty()) return "No events.\n";
+    Table table({{"TIME"}, {"DIRECTOR"}, {"USER"}, {"EVENT"}, {"MESSAGE"}});
+    for (const auto& each : timeline.events) {
+        const auto user = detail_in(each, "user");
+        table.add({{event_time(each.watched.event.time)},
+                   {each.director},
+                   {user.empty() ? "-" : user},
+                   {each.watched.name, Style::dim},
+                   event_cell(each.watched.event)});
+    }
+    return table.render(view.color);
+}
+
+void print_notes(const Timeline& timeline) {
+    for (const auto& note : timeline.notes)
+        fmt::print(stderr, "lvsctl: {}\n", printable(note));
+    std::map<std::string, Duration> clocks;
+    for (const auto& each : timeline.events)
+        if (each.clock_ahead != Duration{})
+            clocks[each.director] = std::chrono::round<std::chrono::seconds>(each.clock_ahead);
+    for (const auto& [name, ahead] : clocks)
+        fmt::print(stderr, "lvsctl: the clock of {} was {} {}; its times are converted to this director's clock\n",
+                   printable(name), short_span(std::chrono::abs(ahead)), ahead > Duration{} ? "ahead" : "behind");
+}
+
+class EventsCommand : public Command {
+public:
+    void declare(CLI::App& app) override {
+        app.add_option("--since", since_,
+                       "begin then: 3am, 14:30, yesterday, '2026-11-22 03:00', or 2h for two hours ago")
+            ->type_name("TIME");
+        app.add_option("--until", until_, "end then")->type_name("TIME");
+        app.add_option("--last", last_, "show only the last so many; default: 50, or all with --since");
+        app.add_option("--event", names_, "show only events whose name matches, for example 'vrrp-*'")
+            ->type_name("PATTERN");
+        app.add_option("--object", objects_, "show only events of a service, server or router whose name matches")
+            ->type_name("PATTERN");
+        app.footer("With --json, each event is one object on one line. Standard error says if events may be missing.");
+    }
+
+    int run(const Context& context) override {
+        const auto view = view_of_terminal();
+        events::Query query;
+        if (!read_time(since_, view.now, query.since) || !read_time(until_, view.now, query.until)) return kUsage;
+        if (query.until != 0 && query.until < query.since)
+            return report_failure("--until is before --since; add the day, as in 'today 4am'", kUsage);
+        const auto timeline = fetch_timeline(context.source, query, last_.value_or(since_.empty() ? 50 : UINT64_MAX),
+                                             [this](const TimelineEvent& each) { return is_wanted(each); });
+        if (!timeline) return report_error(timeline.error());
+        std::string lines;
+        for (const auto& each : timeline->events)
+            lines += each.json + '\n';
+        const int printed =
+            context.json ? print(lines) : print_paged(timeline_text(*timeline, view), context.use_pager);
+        print_notes(*timeline);
+        return printed == 0 ? kDone : kFailed;
+    }
+
+private:
+    static bool read_time(const std::string& text, state::WallTime now, std::uint64_t& microseconds) {
+        if (text.empty()) return true;
+        const auto time = parse_past_time(text, now);
+        if (time)
+            microseconds = static_cast<std::uint64_t>(time->time_since_epoch().count() / 1000);
+        else
+            report_failure(fmt::format(
+                "\"{}\" is no time; expected one like 3am, 14:30, yesterday, '2026-11-22 03:00' or 2h", text));
+        return time.has_value();
+    }
+
+    [[nodiscard]] bool is_wanted(const TimelineEvent& each) const {
+        const std::array names{each.watched.event.object, detail_in(each, "service"), detail_in(each, "server"),
+                               detail_in(each, "server_name")};
+        return matches(names_, each.watched.name) &&
+               std::ranges::any_of(names, [this](const std::string& name) { return matches(objects_, name); });
+    }
+
+    std::string since_, until_;
+    std::optional<std::uint64_t> last_;
+    std::vector<std::string> names_, objects_;
+};
+
+constexpr std::array kEventsCommands{
+    CommandRow{"events", "show what has happened on all directors, and who did it", make_command<EventsCommand>},
+};
+
+}  // namespace
+
+std::span<const CommandRow> events_commands() {
+    return kEventsCommands;
+}
+
+}  // namespace lvs::ctl

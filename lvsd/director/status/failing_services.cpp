@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/director/status/failing_services.hpp"
+
+#include <fmt/core.h>
+#include <fnmatch.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace lvs::director {
+namespace {
+
+bool uses_certificate(const model::VirtualService& service, const state::Certificate& certificate) {
+    const auto names_file = [&certificate](const std::string& pattern) {
+        return ::fnmatch(pattern.c_str(), certificate.file.c_str(), FNM_PATHNAME | FNM_PERIOD) == 0;
+    };
+    const auto names_host = [&certificate](const model::HttpRoute& route) {
+        return std::ranges::find_first_of(route.match.hosts, certificate.names) != route.match.hosts.end();
+    };
+    if (!certificate.file.empty()) return std::ranges::any_of(service.certificates, names_file);
+    return service.acme && std::ranges::any_of(service.routes, names_host);
+}
+
+// Null: the service has no expired certificate, or a valid one for each of its names.
+const state::Certificate* expired_certificate(const model::VirtualService& service, const state::Snapshot& snapshot) {
+    const auto is_covered = [&](const std::string& name) {
+        return std::ranges::any_of(snapshot.certificates, [&](const state::Certificate& other) {
+            return other.expires > snapshot.taken && std::ranges::count(other.names, name) != 0 &&
+                   uses_certificate(service, other);
+        });
+    };
+    for (const auto& each : snapshot.certificates)
+        if (each.expires != state::WallTime{} && each.expires <= snapshot.taken && uses_certificate(service, each) &&
+            !std::ranges::all_of(each.names, is_covered))
+            return &each;
+    return nullptr;
+}
+
+bool is_hit_by_self_check(const Readings& readings, const state::Service& service) {
+    const auto fault = readings.daemon.self_check_fault;
+    if (service.mode != state::ServiceMode::ipvs) return false;
+    return (fault == state::SelfCheckFault::ipvs && readings.lacks_ipvs) ||
+           (fault == state::SelfCheckFault::forwarding && service.forward == "nat");
+}
+
+}  // namespace
+
+void mark_failing_services(const Readings& readings, const engine::Engine& engine, state::Snapshot& snapshot,
+                           state::Problems& problems) {
+    for (auto& service : snapshot.services) {
+        if (is_hit_by_self_check(readings, service)) state::mark_as_failing(service, readings.daemon.self_check_error);
+        if (service.mode == state::ServiceMode::ipvs || service.is_leaving) continue;
+        if (readings.is_proxy_down) state::mark_as_failing(service, "lvsd-proxy does not run");
+        for (const auto& address : service.addresses)
+            if (readings.without_listener.contains(address))
+                state::mark_as_failing(service, "lvsd cannot listen on " + to_string(address));
+        const auto& config = *engine.service(service.name)->config;
+        const auto* expired = config.ends_tls() ? expired_certificate(config, snapshot) : nullptr;
+        if (expired == nullptr && !readings.without_certificate.contains(service.name)) continue;
+        std::string why = "its certificates are missing, damaged or expired";
+        if (expired != nullptr)
+            why = fmt::format("the certificate for {} from {} has expired", expired->names.front(),
+                              expired->file.empty() ? "ACME" : expired->file);
+        problems.push_back({state::Cause::no_certificate, why, service.name});
+        state::mark_as_failing(service, why);
+    }
+}
+
+void FailingSince::fill(state::Snapshot& snapshot) {
+    auto before = std::exchange(last_, {});
+    for (auto& service : snapshot.services) {
+        const bool is_failing = service.state == state::ServiceState::failing;
+        if (!is_failing && !before.contains(service.name)) continue;
+        auto& last = last_[service.name] = before[service.name];
+        if (last.is_failing != is_failing) last = {is_failing, snapshot.taken};
+        service.since = is_failing ? last.time : std::max(service.since, last.time);
+    }
+}
+
+}  // namespace lvs::director

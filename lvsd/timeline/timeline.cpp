@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/timeline/timeline.hpp"
+
+#include <algorithm>
+
+#include "lvsd/base/messages.hpp"
+
+namespace lvs::timeline {
+namespace {
+
+Quota quota_of(const events::Event& event) {
+    using events::Subject;
+    const auto has = [&event](std::string_view name) {
+        return std::ranges::any_of(event.details, [name](const auto& detail) { return detail.first == name; });
+    };
+    if (has("user") || event.name() == ev::override_changed.name) return Quota::operators;
+    if (event.name() == ev::alert.name) return Quota::directors;
+    const bool is_frequent = has("service") || event.subject == Subject::check || event.subject == Subject::table;
+    return is_frequent ? Quota::servers : Quota::directors;
+}
+
+}  // namespace
+
+std::uint64_t microseconds_of(state::WallTime time) {
+    return static_cast<std::uint64_t>(std::max<std::int64_t>(time.time_since_epoch().count() / 1000, 0));
+}
+
+Record record_of(const events::Event& event, std::uint64_t run, const std::string& director) {
+    return {run,
+            event.sequence,
+            director,
+            microseconds_of(event.time),
+            static_cast<std::uint32_t>(quota_of(event)),
+            events::to_json(event)};
+}
+
+// The answer was under way for some part of the round trip. So the difference of the clocks lies in a known range.
+void correct_times(cluster::Events& answer, Time asked, Clocks now) {
+    constexpr std::int64_t kTolerance = 1'000'000;
+    const auto bounded = [](std::uint64_t time) {
+        return static_cast<std::int64_t>(std::min<std::uint64_t>(time, INT64_MAX / 1000));
+    };
+    const auto round_trip = std::max(now.monotonic - asked - answer.held, Duration{}).count() / 1000;
+    const auto least = bounded(answer.now) - bounded(microseconds_of(now.wall));
+    const auto ahead = std::clamp<std::int64_t>(0, least, least + round_trip);
+    if (ahead >= -kTolerance && ahead <= kTolerance) return;
+    for (auto& record : answer.records)
+        if (record.run == answer.run)
+            record.time = static_cast<std::uint64_t>(std::max<std::int64_t>(bounded(record.time) - ahead, 0));
+}
+
+}  // namespace lvs::timeline

@@ -1,0 +1,98 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""lvsctl events: one timeline for the cluster, whatever happens to a director or its disk."""
+
+import json
+import shutil
+import sqlite3
+from contextlib import closing
+
+import pytest
+
+from labkit import topology
+from labkit.director import Member, make_members
+from labkit.waiting import wait_for
+
+NETWORK = topology.one_armed(directors=2, servers=0, clients=0)
+SITE = """[virtual_service.site]
+address = "127.0.0.1:80"
+routes = [{ name = "web", servers = [{ name = "web-1", address = "127.0.0.1:8001" }, "127.0.0.1:8002"] }]
+"""
+ROUTER = f'virtual_router.main = {{ interface = "eth0", vrid = 51, addresses = ["{NETWORK.vip}/24"] }}\n'
+
+
+@pytest.fixture
+def nodes(make_cluster):
+    return make_cluster(NETWORK).with_role(topology.DIRECTOR)
+
+
+def events(member, *options):
+    return [json.loads(line) for line in member.lvsctl("events", "--json", "--since", "1h", *options).stdout.splitlines()]
+
+
+def mark(member, reason):
+    member.lvsctl("drain", "web-1", "--local", "--reason", reason)
+
+
+def marks(member):
+    return [(each["director"], each["reason"]) for each in events(member, "--event", "override-changed", "--object", "web-1")]
+
+
+def test_the_events_of_a_dead_director_stay_and_return_to_its_new_disk(nodes):
+    first, second = make_members(nodes, ROUTER + SITE)
+    mark(first, "one")
+    mark(second, "two")
+    both = [("d1", "one"), ("d2", "two")]
+    wait_for(lambda: marks(first) == marks(second) == both, 20, "both have both events")
+    second.die()
+    first.restart()
+    shown = wait_for(lambda: (done := first.lvsctl("events", "--since", "yesterday")).stderr and done, 20, "d1 misses d2")
+    print(shown.stdout)
+    assert "d2 is not connected" in shown.stderr and "web-1 127.0.0.1:8001" in shown.stdout
+    assert marks(first) == both
+    watched = first.lvsctl("watch", "--no-follow", "--last", "1000").stdout
+    assert "reason=one" in watched and "reason=two" not in watched and "stopping for a restart" in watched
+    shutil.rmtree(second.state)
+    second.start().join(first.invitation(), "--force")
+    wait_for(lambda: marks(second) == both, 20, "d2 has its past again")
+
+
+def test_a_damaged_or_locked_file_stops_nothing(nodes):
+    alone = Member(nodes[0], SITE)
+    alone.state.mkdir()
+    (alone.state / "events.db").write_text("damaged" * 1000)
+    mark(alone.start(), "one")
+    assert marks(alone) == [("d1", "one")]
+    assert "damaged" in alone.lvsctl("events").stderr and (alone.state / "events.db.damaged").exists()
+    with closing(sqlite3.connect(alone.state / "events.db", 20)) as database:
+        database.execute("BEGIN IMMEDIATE")
+        mark(alone, "two")
+        wait_for(lambda: "locked" in alone.evidence("state-file"), 20, "lvsd has the alert")
+    wait_for(lambda: not alone.alerts(), 20, "the alert has ended")
+    assert marks(alone) == [("d1", "one"), ("d1", "two")]
+
+
+def test_a_long_timeline_is_whole_and_times_narrow_it(nodes):
+    alone = Member(nodes[0], SITE).start()
+    time = wait_for(lambda: events(alone), 20, "lvsd has started")[0]["time_us"]
+    alone.stop()
+    with closing(sqlite3.connect(alone.state / "events.db", 20)) as database, database:  # more than one answer, all at the same time
+        database.executemany("INSERT INTO events (run, sequence, director, time, json) VALUES (1, ?, 'd9', ?, ?)",
+                             [(n, time, json.dumps({"event": "old", "sequence": n})) for n in range(2100)])
+    assert [each["sequence"] for each in events(alone.start(), "--event", "old")] == list(range(2100))
+    assert len(events(alone, "--last", "3")) == 3
+    assert events(alone, "--until", "30 minutes ago") == []
+    refused = alone.lvsctl("events", "--since", "teatime", check=False)
+    assert refused.returncode == 2 and "3am" in refused.stderr
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("routes", [0, 101])
+def test_an_alert_begins_while_nobody_asks_and_ends_after_a_restart(nodes, routes):
+    more = "".join(f'{{ path = "/{n}/", respond = 503 }}, ' for n in range(routes))
+    alone = Member(nodes[0], SITE.replace("routes = [", "routes = [" + more)).start()
+    wait_for(lambda: alone.node.run(["curl", "-s", "127.0.0.1/?[1-10]"], check=False) and "to=firing" in alone.log(), 30, "it fires", 0.5)
+    assert alone.status()["services"][0]["state"] == "failing"
+    alone.restart()
+    wait_for(lambda: "to=resolved" in alone.log(), 30, "the next lvsd ends it")
+    begin, end = events(alone, "--event", "alert")
+    assert begin["details"] == end["details"] and begin["details"]["kind"] == "route-failing" and begin["object"] == "site"

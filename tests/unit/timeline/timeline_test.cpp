@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <cstdlib>
+#include <ctime>
+#include <filesystem>
+
+#include "lvsd/base/messages.hpp"
+#include "lvsd/ctl/events/timeline.hpp"
+#include "lvsd/timeline/io/timeline.hpp"
+
+namespace lvs::timeline {
+namespace {
+
+using namespace std::chrono_literals;
+
+TEST(Timeline, AFlappingServerFillsNoDiskAndPushesOutNoCommand) {
+    const auto path = testing::TempDir() + "events-" + std::to_string(::getpid());
+    constexpr std::size_t kRoom = 50'000;
+    Timeline timeline(path, 1, kRoom);
+    std::uint64_t sequence = 0;
+    const auto add = [&](const EventId& id, const std::string& message, const events::Details& details) {
+        auto event = events::daemon_event(id, Level::notice, message, details);
+        event.sequence = ++sequence;
+        timeline.add(record_of(event, 1, "d1"));
+    };
+    add(ev::override_changed, "a drain", {{"service", "web"}, {"user", "alice"}});
+    add(ev::vrrp_state, "a failover", {});
+    for (int i = 0; i < 5000; ++i)
+        add(ev::server_state, "flap " + std::to_string(i), {{"service", "web"}});
+    EXPECT_TRUE(timeline.flush({}).empty());
+    const auto text = timeline.read({}, "d1", {});
+    for (const auto* message : {"a drain", "a failover", "flap 4999"})
+        EXPECT_TRUE(text.contains(message)) << message;
+    EXPECT_FALSE(text.contains("flap 0"));
+    EXPECT_LT(std::filesystem::file_size(path), 3 * kRoom);
+    std::filesystem::remove(path);
+    std::filesystem::remove(path + "-journal");
+}
+
+TEST(Timeline, ForgetsTheOldestRuns) {
+    Store store(":memory:", kQuotaBytes);
+    std::vector<Record> records;
+    for (std::uint64_t run = 0; run <= kMaxRuns; ++run)
+        records.push_back({~run, 1, "d1", 1, 0, "{}"});
+    ASSERT_TRUE(store.add(records));
+    EXPECT_EQ(store.known().value().size(), kMaxRuns);
+    EXPECT_FALSE(store.known().value().contains(UINT64_MAX));
+}
+
+TEST(Timeline, TellsAWrongClockFromASlowConnection) {
+    const auto corrected = [](Duration held) {
+        cluster::Events answer{{{7, 1, "d2", 100'000'000}, {8, 1, "d3", 5}}, 2, 7, 100'000'000, held};
+        correct_times(answer, Time{}, {Time(60s), state::WallTime(160s)});
+        EXPECT_EQ(answer.records[1].time, 5U) << "the sender has only passed it on";
+        return answer.records[0].time;
+    };
+    EXPECT_EQ(corrected(0s), 100'000'000U);
+    EXPECT_EQ(corrected(60s), 160'000'000U);
+}
+
+TEST(Timeline, ReadsTimesAsPeopleWriteThem) {
+    ::setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
+    ::tzset();
+    const state::WallTime now(1'774'771'200s);  // summer time has begun in the night before
+    const std::map<std::string, std::string> cases{{"now", "03-29 10:00"},
+                                                   {"3am", "03-29 03:00"},
+                                                   {"1 AM", "03-29 01:00"},
+                                                   {"11:30pm", "03-28 23:30"},
+                                                   {"12am", "03-29 00:00"},
+                                                   {"9:15", "03-29 09:15"},
+                                                   {"today", "03-29 00:00"},
+                                                   {"yesterday 3am", "03-28 03:00"},
+                                                   {"2026-01-02", "01-02 00:00"},
+                                                   {"2026-01-02 03:04:05", "01-02 03:04"},
+                                                   {"2026-01-02T03:04:05Z", "01-02 04:04"},
+                                                   {"-2h", "03-29 08:00"},
+                                                   {"10 min ago", "03-29 09:50"},
+                                                   {"1d", "03-28 09:00"},
+                                                   {"@1774771140", "03-29 09:59"}};
+    for (const auto& [text, expected] : cases)
+        EXPECT_EQ(ctl::event_time(ctl::parse_past_time(text, now).value_or(state::WallTime{})).substr(5, 11), expected)
+            << text;
+    for (const auto* text : {"", "3", "13pm", "25:00", "todays", "2026-13-01"})
+        EXPECT_FALSE(ctl::parse_past_time(text, now)) << text;
+}
+
+}  // namespace
+}  // namespace lvs::timeline
