@@ -20,6 +20,15 @@ std::string set_of(const model::Networks& networks, Family family) {
     return out.empty() ? out : out + " }";
 }
 
+std::string nft_match(const ServiceKey& key) {
+    const auto family = family_of(key);
+    if (const auto* mark = std::get_if<FwmarkKey>(&key))
+        return fmt::format("meta nfproto {} meta mark {}", family == Family::ipv4 ? "ipv4" : "ipv6", mark->mark);
+    const auto& [protocol, at] = std::get<AddressKey>(key);
+    return fmt::format("{} daddr {} meta l4proto {}{}", word_of(family), to_string(at.address),
+                       std::to_underlying(protocol), at.port != 0 ? fmt::format(" th dport {}", at.port) : "");
+}
+
 std::string chain_of(const ClientFilter& service, std::size_t number) {
     const auto family = family_of(service.keys.front());
     const auto denied = set_of(service.deny, family), allowed = set_of(service.allow, family);
@@ -37,21 +46,25 @@ std::string nft_table(const std::vector<ClientFilter>& services) {
     for (std::size_t i = 0; i < services.size(); ++i) {
         out += chain_of(services[i], i);
         for (const auto& key : services[i].keys) {
-            const auto family = family_of(key);
-            if (const auto* mark = std::get_if<FwmarkKey>(&key)) {
-                rules[0] += fmt::format("meta nfproto {} meta mark {} goto service_{}\n",
-                                        family == Family::ipv4 ? "ipv4" : "ipv6", mark->mark, i);
-                continue;
-            }
-            const auto& [protocol, at] = std::get<AddressKey>(key);
-            rules[at.port != 0 ? 1 : 2] +=
-                fmt::format("{} daddr {} meta l4proto {} {}goto service_{}\n", word_of(family), to_string(at.address),
-                            std::to_underlying(protocol), at.port != 0 ? fmt::format("th dport {} ", at.port) : "", i);
+            const auto* service = std::get_if<AddressKey>(&key);
+            const std::size_t place = service == nullptr ? 0 : service->address.port != 0 ? 1 : 2;
+            rules[place] += fmt::format("{} goto service_{}\n", nft_match(key), i);
         }
     }
     return fmt::format(
         "{}chain input {{\ntype filter hook input priority 90;\ntcp flags & (syn | ack) != syn accept\n{}}}\n", out,
         fmt::join(rules, ""));
+}
+
+std::string block_table(const BlockedClients& blocked) {
+    std::string out = "chain blocked {\n";
+    for (const auto& key : blocked.keys)
+        out += nft_match(key) + " drop\n";
+    out += "}\nchain input {\ntype filter hook input priority 89;\n";
+    for (const auto family : {Family::ipv4, Family::ipv6})
+        if (const auto set = set_of(blocked.networks, family); !set.empty())
+            out += fmt::format("{} saddr {} goto blocked\n", word_of(family), set);
+    return out + "}\n";
 }
 
 }  // namespace lvs::ipvs

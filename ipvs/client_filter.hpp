@@ -21,4 +21,14 @@ struct ClientFilter {
 // The content of the table, as nft(8) reads it. A service that filters nothing matters only beside one for all ports.
 [[nodiscard]] std::string nft_table(const std::vector<ClientFilter>& services);
 
+// `lvsctl block` has a second table, which drops the packets of open connections, too.
+inline constexpr std::string_view kBlockTable = "inet lvsd_blocks";
+
+struct BlockedClients {
+    model::Networks networks{};
+    std::vector<ServiceKey> keys{};  // the services in IPVS; empty: no table in nftables
+    friend bool operator==(const BlockedClients&, const BlockedClients&) = default;
+};
+[[nodiscard]] std::string block_table(const BlockedClients& blocked);  // as nft_table()
+
 }  // namespace lvs::ipvs

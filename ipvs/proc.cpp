@@ -2,6 +2,7 @@
 #include "ipvs/proc.hpp"
 
 #include <algorithm>
+#include <array>
 
 namespace lvs::ipvs::proc {
 namespace {
@@ -51,6 +52,30 @@ std::optional<ConnectionRow> parse_connection(std::string_view line) {
     return ConnectionRow{
         std::string(fields[0]), *client, *service, *server, std::string(fields[7]), static_cast<std::uint32_t>(*left),
         fields.size() > 9};
+}
+
+// Both modules write an address with 8 or 39 characters, and a port with 4.
+std::optional<ClientRow> parse_client(std::string_view line) {
+    const auto protocol = line.substr(0, line.find(' '));
+    std::size_t at = std::max<std::size_t>(protocol.size(), 3) + 1;
+    std::array<std::string_view, 3> ends;
+    for (auto& end : ends) {
+        const std::size_t size = at + 4 < line.size() && line[at + 4] == ':' ? 44 : 13;
+        if (at + size >= line.size()) return std::nullopt;
+        end = line.substr(at, size);
+        at += size + 1;
+    }
+    const auto& [client, service, server] = ends;
+    const bool has_server =
+        !server.starts_with("00000000") && !server.starts_with("0000:0000:0000:0000:0000:0000:0000:0000");
+    if (client.ends_with(" 0000") || !has_server) return std::nullopt;
+    const auto address = address_of(client.substr(0, client.size() - 5));
+    if (!address) return std::nullopt;
+    return ClientRow{protocol, *address, service, line.substr(at).starts_with("ESTABLISHED")};
+}
+
+std::optional<Endpoint> service_of(const ClientRow& row) {
+    return joined(row.service.substr(0, row.service.size() - 5), row.service.substr(row.service.size() - 4));
 }
 
 }  // namespace lvs::ipvs::proc

@@ -22,6 +22,17 @@ struct ConnectionRow {
 };
 [[nodiscard]] std::optional<ConnectionRow> parse_connection(std::string_view line);
 
+// The client's side of such a row. It is cheap, because a table can have millions.
+struct ClientRow {
+    std::string_view protocol;
+    IpAddress client;
+    std::string_view service;  // for service_of()
+    bool is_established = false;
+};
+// Absent also for a template, and for a connection that late binding has not given to a server.
+[[nodiscard]] std::optional<ClientRow> parse_client(std::string_view line);
+[[nodiscard]] std::optional<Endpoint> service_of(const ClientRow& row);
+
 [[nodiscard]] std::vector<std::string_view> fields_of(std::string_view line);
 [[nodiscard]] std::optional<Endpoint> endpoint_of(std::string_view text);  // "0A4D0064:0050"
 

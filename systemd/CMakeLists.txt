@@ -84,6 +84,7 @@ install(FILES ${PROJECT_SOURCE_DIR}/etc/lvsd.toml ${PROJECT_SOURCE_DIR}/etc/exam
     ${PROJECT_SOURCE_DIR}/etc/examples/announce-bird.conf ${PROJECT_SOURCE_DIR}/etc/examples/announce-frr.conf
     ${PROJECT_SOURCE_DIR}/etc/examples/announce-router.conf ${PROJECT_SOURCE_DIR}/etc/examples/announce-exabgp.conf
     DESTINATION ${LVSD_SHARE}/doc/lvsd/examples)
+install(FILES lvsd.logrotate DESTINATION ${LVSD_SHARE}/doc/lvsd/examples)
 install(PROGRAMS ${PROJECT_SOURCE_DIR}/etc/examples/pre-commit DESTINATION ${LVSD_SHARE}/doc/lvsd/examples)
 
 if(TARGET lvsd-snmp)

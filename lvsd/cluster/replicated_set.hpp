@@ -53,6 +53,7 @@ enum class Kind : std::uint8_t {
     branch_entry,
     own_files,
     deposed_server,
+    blocked_client,
 };
 
 struct Payload {

@@ -15,7 +15,7 @@ target_link_libraries(lvs_ctl PUBLIC lvs_ipvs lvs_state PRIVATE lvs_proxy_router
 add_executable(lvsctl main.cpp outcome.cpp show.cpp watch.cpp apply.cpp draft.cpp remote.cpp change.cpp cluster.cpp config/config_check.cpp
     health.cpp events/events_command.cpp
     config/config_new.cpp doctor/doctor_command.cpp trace/trace_command.cpp lvsd_program.cpp top/top_command.cpp switchover.cpp
-    renew.cpp backup.cpp)
+    renew.cpp backup.cpp clients.cpp)
 target_compile_definitions(lvsctl PRIVATE LVSD_LIBEXECDIR="${LVSD_LIBEXECDIR}")
 target_link_libraries(lvsctl PRIVATE lvs_ctl lvs_ctl_new lvs_config CLI11::CLI11 Boost::json PkgConfig::SYSTEMD PkgConfig::NCURSES)
 install(TARGETS lvsctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// `lvsctl backup` and `lvsctl restore`. The program lvsd-backup does the work (lvsd/backup/io/backup.hpp).
+// `lvsctl backup`, `restore` and `report`. The program lvsd-backup does the work (lvsd/backup/io/backup.hpp).
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <unistd.h>
@@ -46,6 +46,15 @@ protected:
         return print(out + last_line + '\n');
     }
 
+    void use_places_of(const state::Overview& running) {
+        const auto& daemon = running.daemon;
+        std::error_code ignored;
+        const auto folder = std::filesystem::read_symlink(fmt::format("/proc/{}/cwd", daemon.pid), ignored);
+        if (config_.empty() && !daemon.config.path.empty()) config_ = folder / daemon.config.path;
+        if (state_dir_.empty() && !daemon.state_dir.empty()) state_dir_ = folder / daemon.state_dir;
+        director_ = running.cluster.name;
+    }
+
     std::string file_, config_, state_dir_, director_;
     bool is_dry_run_ = false;
 };
@@ -59,14 +68,25 @@ public:
             for (const auto& alert : daemon.alerts)
                 if (alert.kind == state::AlertKind::state_file)
                     fmt::print(stderr, "warning: the archive may be out of date: {}\n", printable(alert.summary));
-            std::error_code ignored;
-            const auto folder = std::filesystem::read_symlink(fmt::format("/proc/{}/cwd", daemon.pid), ignored);
-            if (config_.empty() && !daemon.config.path.empty()) config_ = folder / daemon.config.path;
-            if (state_dir_.empty() && !daemon.state_dir.empty()) state_dir_ = folder / daemon.state_dir;
-            director_ = running->cluster.name;
+            use_places_of(*running);
         }
         return run_program(context, "backup", "Saved",
                            "The archive has private keys. Keep it as secret as root's password.");
+    }
+};
+
+class BugReport : public ArchiveCommand {
+public:
+    void declare(CLI::App& app) override {
+        declare_places(app, "that of the running lvsd, or else the usual one");
+        app.get_option("FILE")->required(false)->description("the archive; default: lvsd-report-TIME.tar.gz");
+        app.footer("It also works while lvsd is stopped. In a cluster, run it on each director.");
+    }
+    int run(const Context& context) override {
+        if (const auto running = fetch_overview(context.source, {})) use_places_of(*running);
+        if (file_.empty()) file_ = fmt::format("lvsd-report-{:%Y%m%d-%H%M%S}.tar.gz", fmt::gmtime(std::time(nullptr)));
+        return run_program(context, "report", "Collected",
+                           file_ + " has no secrets, but it has addresses and names. Read it before you send it.");
     }
 };
 
@@ -91,6 +111,7 @@ private:
 
 constexpr std::array kBackup{
     CommandRow{"backup", "save the configuration, keys, certificates, overrides and history", make_command<BackUp>},
+    CommandRow{"report", "write one archive for a bug report, without secrets", make_command<BugReport>},
     CommandRow{"restore", "bring a backup back, while lvsd is stopped", make_command<Restore>}};
 
 }  // namespace

@@ -62,6 +62,7 @@ std::unique_ptr<Command> make_command() {
 [[nodiscard]] std::span<const CommandRow> apply_commands();       // apply.cpp
 [[nodiscard]] std::span<const CommandRow> cluster_commands();     // cluster.cpp
 [[nodiscard]] std::span<const CommandRow> change_commands();      // change.cpp
+[[nodiscard]] std::span<const CommandRow> client_commands();      // clients.cpp
 [[nodiscard]] std::span<const CommandRow> config_commands();      // config_check.cpp
 [[nodiscard]] std::span<const CommandRow> doctor_commands();      // doctor_command.cpp
 [[nodiscard]] std::span<const CommandRow> health_commands();      // health.cpp
@@ -74,6 +75,9 @@ std::unique_ptr<Command> make_command() {
 // ---- shared by the commands
 
 [[nodiscard]] const CLI::Validator& is_duration();
+
+// Says so on standard error, if the caller may list the blocks.
+void warn_if_blocked(const Context& context, const IpAddress& client);
 
 // Fetches the whole state. After an error it prints the error on standard error and returns nothing.
 [[nodiscard]] std::optional<state::Snapshot> fetch_snapshot(const Context& context);

@@ -20,7 +20,7 @@ constexpr const char* kDefaultSocket = "/run/lvsd/lvsd.sock";
 constexpr std::span<const ctl::CommandRow> (*kTables[])() = {
     ctl::show_commands,  ctl::top_commands,    ctl::trace_commands,      ctl::doctor_commands,  ctl::watch_commands,
     ctl::apply_commands, ctl::change_commands, ctl::switchover_commands, ctl::cluster_commands, ctl::config_commands,
-    ctl::renew_commands, ctl::backup_commands, ctl::health_commands,     ctl::events_commands};
+    ctl::renew_commands, ctl::backup_commands, ctl::health_commands,     ctl::events_commands,  ctl::client_commands};
 
 // The list of commands in --help. A command that is missing here comes last, under "Subcommands".
 struct HelpSection {
@@ -30,9 +30,10 @@ struct HelpSection {
 
 constexpr HelpSection kHelp[] = {
     {"Show the state", "status health top services servers routers checks certificates version"},
-    {"Find a fault", "doctor events trace watch"},
+    {"Find a fault", "doctor events trace watch report"},
     {"Change the configuration", "plan apply confirm history rollback reload"},
     {"Take servers out and in", "drain undrain maintenance disable enable weight reinstate server"},
+    {"Find and stop a client", "clients block unblock"},
     {"Move traffic between directors", "switchover failover takeover hold release leave return"},
     {"Set up", "cluster config import backup restore"},
 };

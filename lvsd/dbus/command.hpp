@@ -120,6 +120,34 @@ struct CountConnections {
     bool is_local = false;
 };
 
+// ---- clients. A network is "192.0.2.0/24", or one address.
+
+struct BlockClient {
+    std::string network{};
+    Duration expires{};  // the block ends then; 0: never
+    std::string reason{};
+    bool force = false, is_dry_run = false;
+};
+struct UnblockClient {
+    std::string network{};
+    bool is_dry_run = false;
+};
+
+enum class ClientOrder : std::uint8_t { load, open, connections, requests, bytes };
+inline constexpr std::array kClientOrders{Word{ClientOrder::load, "load"}, Word{ClientOrder::open, "open"},
+                                          Word{ClientOrder::connections, "connections"},
+                                          Word{ClientOrder::requests, "requests"}, Word{ClientOrder::bytes, "bytes"}};
+constexpr auto& words(ClientOrder) {
+    return kClientOrders;
+}
+
+struct ListClients {
+    static constexpr std::uint32_t kMaxCount = 1000;
+    std::string service{};  // empty: all
+    ClientOrder order = ClientOrder::load;
+    std::uint32_t count = 10;  // the length of each list; 0: only the blocks
+};
+
 // ---- routers, and this director among active ones
 
 // A switchover is a failover that first verifies that the other directors have the connections.
@@ -159,7 +187,7 @@ struct ClusterRekey {};
 
 using Command = std::variant<Plan, Apply, Rollback, ReadRevision, Confirm, OverrideServer, AddServer, RemoveServer,
                              CountConnections, OverrideRouter, Takeover, Leave, Join, ClusterInit, ClusterJoin,
-                             ClusterRemove, ClusterRekey, RenewCertificates>;
+                             ClusterRemove, ClusterRekey, RenewCertificates, BlockClient, UnblockClient, ListClients>;
 
 // ---- answers
 

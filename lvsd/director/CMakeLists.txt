@@ -5,6 +5,7 @@ lvs_library(lvs_director director.cpp full_nat.cpp handoff.cpp handoff_writer.cp
     addresses/address_conflicts.cpp addresses/announced_routes.cpp addresses/virtual_routers.cpp
     addresses/claims.cpp addresses/moves.cpp addresses/witness_agent.cpp
     addresses/mastership.cpp addresses/neighbors.cpp addresses/router_groups.cpp
+    clients/block_commands.cpp clients/blocks.cpp clients/census.cpp clients/client_lists.cpp
     cluster/choices.cpp cluster/cluster_agent.cpp cluster/cluster_requests.cpp cluster/server_orders.cpp
     cluster/primaries.cpp cluster/timeline_link.cpp
     commands/commands.cpp commands/replies.cpp commands/server_commands.cpp commands/server_guard.cpp
@@ -29,7 +30,7 @@ lvs_library(lvs_director_io io/change_backlog.cpp io/checker_status.cpp io/confi
     io/drivers/config_file_watch.cpp io/drivers/conn_sync.cpp io/drivers/exports.cpp io/drivers/host.cpp
     io/drivers/kernel.cpp io/drivers/notifier.cpp io/drivers/peer_channel.cpp io/drivers/routers.cpp
     io/drivers/claim_runner.cpp io/drivers/neighbor_prober.cpp io/drivers/obstacle_watch.cpp io/drivers/timeline_writer.cpp
-    io/drivers/sessions.cpp io/drivers/stale_neighbors.cpp io/run_check.cpp
+    io/drivers/sessions.cpp io/drivers/stale_neighbors.cpp io/run_check.cpp io/client_io.cpp
     io/drivers/cluster_files.cpp io/drivers/state_file.cpp io/drivers/trackers.cpp io/drivers/warden_client.cpp)
 target_link_libraries(lvs_director_io PUBLIC lvs_director lvs_metrics_io lvs_timeline lvs_dbus lvs_runtime lvs_peers_io
     lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io lvs_firewall_io lvs_cluster_io lvs_witness_client)

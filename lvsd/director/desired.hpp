@@ -100,7 +100,8 @@ struct Desired {
     std::map<ipvs::ServiceKey, std::string> vias;  // its entries for checks, with their labels
     std::set<ipvs::ServiceKey> unsynchronised;     // its entries that the other directors do not have
     Versioned<KernelSettings> kernel;
-    bool needs_module = false;  // for late binding, although the table is empty
+    Versioned<ipvs::BlockedClients> blocked;  // also for lvsd-proxy
+    bool needs_module = false;                // for late binding, although the table is empty
 
     Versioned<std::vector<engine::CheckWanted>> checks, trials;
     Versioned<std::vector<proxy::Service>> proxy;  // Outbox::pools has its changes within a generation
@@ -194,7 +195,7 @@ struct KillOrphanedProxies {};  // former lvsd-proxy processes that share no mem
 using Effect =
     std::variant<Emit, EmitChanges, LogWarning, Reply, ReadConfig, LookUp, ReadHost, ReadTable, ReadServices, RunChecks,
                  Steer, SendGarp, SendConnections, ListSessions, ResetSessions, KillOrphanedProxies, WriteFiles,
-                 cluster::LinkCommand, peers::Ballot, witness::Request, timeline::Letter>;
+                 cluster::LinkCommand, peers::Ballot, witness::Request, timeline::Letter, CountClients>;
 
 struct Outbox {
     std::optional<engine::Patch> patch;  // absent: IPVS is not concerned

@@ -24,7 +24,7 @@ bool is_periodic(const Input& input) {
 // It needs a step, but the status shows only its consequences.
 bool is_internal(const Input& input) {
     return is_input_of<Request, ConfigLoaded, Resolved, TrialRun, Stored, ClusterStored, SessionsListed,
-                       cluster::LinkEvent, timeline::Letter>(input);
+                       cluster::LinkEvent, timeline::Letter, ClientsCounted>(input);
 }
 
 // These are dropped while lvsd starts or stops.
@@ -87,6 +87,7 @@ void Director::route(Time now, Input& input) {
         [&](ConnectionsFailed& failed) { health_.on_failures(now, failed); },
         [&](KernelRead& read) { poller_.on_kernel(now, read); },
         [&](SessionsListed&) { table_.on_listed(); },
+        [&](ClientsCounted& counted) { commands_.on_counted(now, counted); },
         [&](vrrp::Event& event) {
             claims_.on_event(event);
             if (event.kind != vrrp::Event::Kind::contest) routers_.on_event(now, event);
@@ -143,6 +144,7 @@ void Director::update(Time now, const Observed& observed) {
         commands_.on_message(now, envelope);
     }
     config_.update(now);
+    blocks_.update(now);
     routers_.finish_failovers(now, observed);
     commands_.update(now, observed);
     const bool is_withdrawn = routes_.announcer().membership() != peers::Membership::leaving;
@@ -187,6 +189,7 @@ void Director::derive(Time now, const Observed& observed) {
         cluster_.flush(now, reloader_.has_rollout(), out_.desired(), out_.effects());
         config_.derive();
         table_.derive();
+        blocks_.derive(now);
         health_.derive(now, observed);
         routes_.derive(now, observed);
         claims_.derive(now);  // first, so that it begins one step after the routers

@@ -16,6 +16,7 @@
 //   addresses/   virtual routers, the agreement on their master, claims, and announced routes
 //   table/       the IPVS table
 //   proxy/       the routes and pools of lvsd-proxy
+//   clients/     blocked clients, and the lists of the heaviest ones
 //   tls/         certificates and ticket keys
 //   status/      events and the snapshot
 //
@@ -81,17 +82,18 @@ private:
     Poller poller_{config_, host_, *handoff_, out_};
     TableWriter table_{config_, host_, lifecycle_, handoff_, out_};
     ProxyWriter proxy_{config_, tls_.state(), poller_.outliers(), out_};
+    Blocks blocks_{config_, cluster_.replica(), out_};
     Mastership mastership_{start_.id, config_, out_};
     VirtualRouters routers_{config_, cluster_.replica(), mastership_, handoff_, out_};
     Claims claims_{config_, out_};
     AnnouncedRoutes routes_;
     WitnessAgent witness_{config_, cluster_.replica(), handoff_, out_};
     Reloader reloader_{config_, host_, cluster_, tls_, health_.self_check(), lifecycle_, out_};
-    Commands commands_{config_, cluster_, handoff_, reloader_, routers_, routes_, witness_, tls_, out_};
+    Commands commands_{config_, cluster_, handoff_, reloader_, routers_, routes_, witness_, tls_, blocks_, out_};
     // In the order of their problems in the status.
     const std::vector<Part*> parts_{&tls_,     &lifecycle_, &handoff_,  &health_,     &config_, &routers_,
                                     &cluster_, &host_,      &poller_,   &table_,      &proxy_,  &routes_,
-                                    &witness_, &reloader_,  &commands_, &mastership_, &claims_};
+                                    &witness_, &reloader_,  &commands_, &mastership_, &claims_, &blocks_};
 
     std::uint64_t visible_inputs_ = 0, internal_inputs_ = 0;  // how many have come
     LastSeen stepped_;  // as the last step began, so a step that changes the status is followed by another one

@@ -11,6 +11,7 @@
 
 #include "lvsd/cluster/replica.hpp"
 #include "lvsd/dbus/command.hpp"
+#include "lvsd/director/clients/census.hpp"
 #include "lvsd/director/cluster/choices.hpp"
 #include "lvsd/director/full_nat.hpp"
 #include "lvsd/director/handoff.hpp"
@@ -147,7 +148,7 @@ using Input = std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Reso
                            ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead,
                            RoutersRead, ReachRead, peers::Partners, Stored, ConnectionsSent, SessionsListed,
                            cluster::LinkEvent, FilesWritten, ClusterStored, AcmeReported, model::Demand, peers::Ballot,
-                           witness::Answer, ClaimEnded, timeline::Letter>;
+                           witness::Answer, ClaimEnded, timeline::Letter, ClientsCounted>;
 
 // The drivers have seen the Desired of the last step, and may still be working on it.
 struct Observed {

@@ -4,6 +4,7 @@
 #include <lvsd/director/items.pb.h>
 
 #include "lvsd/cluster/schema.hpp"
+#include "lvsd/director/clients/blocks.hpp"
 #include "lvsd/director/cluster/primaries.hpp"
 #include "lvsd/director/cluster/server_orders.hpp"
 #include "lvsd/director/tls/acme_orders.hpp"
@@ -18,6 +19,7 @@ LVS_PROTO_FIELDS(director::ServerOrder, id, target, action, reason, weight, time
                  former, user);
 LVS_PROTO_FIELDS(director::AddedServer, target, weight, route);
 LVS_PROTO_FIELDS(director::DeposedServer, target, successor);
+LVS_PROTO_FIELDS(director::BlockedClient, network, expires, reason, user, director, is_forced);
 LVS_PROTO_FIELDS(proxy::CertificateInfo, names, issuer, begins, expires);
 LVS_PROTO_FIELDS(director::SharedFile, path, owner, owner_name, rank, info, is_removed, is_self_signed, overwritten_on);
 LVS_PROTO_FIELDS(director::TicketKey, secret, rank, revokes);
@@ -35,6 +37,7 @@ namespace lvs::cluster {
 LVS_ENCODING(director, ServerOrder);
 LVS_ENCODING(director, AddedServer);
 LVS_ENCODING(director, DeposedServer);
+LVS_ENCODING(director, BlockedClient);
 LVS_ENCODING(director, SharedFile);
 LVS_ENCODING(director, TicketKey);
 LVS_ENCODING(director, AcmeAccount);

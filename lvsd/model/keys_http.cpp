@@ -92,7 +92,8 @@ constexpr std::array kProxy{
                 .min = 1,
                 .max = 1024,
                 .doc = "Only with `routes` or `forward = \"proxy\"`: the absolute path of a file for `access_log`, "
-                       "instead of the journal. Under systemd it must be below /var/log/lvsd. After the file is "
+                       "instead of access.log or access-json.log in /var/log/lvsd. Under systemd it must be below "
+                       "/var/log/lvsd. After the file is "
                        "renamed, lvsd makes a new one within a few seconds.",
                 .example = R"("/var/log/lvsd/site.log")"})),
     KeyRow(

@@ -6,6 +6,7 @@ lvs_library(lvs_proxy access_log.cpp balancer.cpp balancer_overload.cpp balancer
     http/http2_codec.cpp client_limits.cpp pool.cpp http/request.cpp http/response.cpp http/router.cpp http/stream.cpp
     balancer_holds.cpp http/basic_auth.cpp http/compressor.cpp
     http/tunnel_codec.cpp late_binding.cpp balancer_moves.cpp move.cpp proxy_protocol.cpp scheduler.cpp
+    balancer_clients.cpp block_table.cpp client_table.cpp
     service_config.cpp service_updates.cpp slot_table.cpp stats.cpp wire.cpp)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 find_package(ZLIB REQUIRED)

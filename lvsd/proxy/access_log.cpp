@@ -38,4 +38,25 @@ std::string access_line(AccessLog format, std::string_view service, std::string_
                        access.reason.empty() ? "" : ": ", access.reason);
 }
 
+// gmtime() would open a file, which the sandbox forbids.
+void Timestamps::add_to(std::string& line, AccessLog format, Duration since_1970) {
+    const auto time = std::chrono::floor<std::chrono::milliseconds>(since_1970);
+    if (time.count() != milliseconds_) {
+        milliseconds_ = time.count();
+        const auto day = std::chrono::floor<std::chrono::days>(time);
+        const std::chrono::year_month_day date{std::chrono::sys_days(day)};
+        const std::chrono::hh_mm_ss<std::chrono::milliseconds> of_day(time - day);
+        const auto text =
+            fmt::format("{}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z", static_cast<int>(date.year()),
+                        static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()), of_day.hours().count(),
+                        of_day.minutes().count(), of_day.seconds().count(), of_day.subseconds().count());
+        for_text_ = text + ' ';
+        for_json_ = fmt::format(R"("time":"{}",)", text);
+    }
+    if (format == AccessLog::json)
+        line.insert(1, for_json_);
+    else
+        line.insert(0, for_text_);
+}
+
 }  // namespace lvs::proxy

@@ -29,4 +29,14 @@ struct Access {
 [[nodiscard]] std::string access_line(AccessLog format, std::string_view service, std::string_view client,
                                       const Access& access, Time now);
 
+// Puts the time of day into the lines of a file, as in RFC 3339: "2026-03-01T02:59:07.250Z".
+class Timestamps {
+public:
+    void add_to(std::string& line, AccessLog format, Duration since_1970);  // `line` is from access_line()
+
+private:
+    std::int64_t milliseconds_ = -1;  // the time in the two texts
+    std::string for_text_, for_json_;
+};
+
 }  // namespace lvs::proxy

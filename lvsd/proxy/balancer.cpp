@@ -111,13 +111,16 @@ bool Balancer::admit(ClientConnection& client) {
     const bool is_counted = settings.max_client_connections != 0 && !settings.trusted_proxies.contains(address) &&
                             !settings.rules.rate_limit.except.contains(address);
     Access access{.since = now_};
-    if (config.mode != Mode::http && !settings.rules.admits(address))
-        access.reason = "the client is not allowed";
+    const bool is_blocked = memory_->blocks.contains(address);
+    const bool is_denied = is_blocked || (config.mode != Mode::http && !settings.rules.admits(address));
+    if (is_denied)
+        access.reason = is_blocked ? "the client is blocked" : "the client is not allowed";
     else if (is_counted &&
              !client.counted.take(*memory_, row_, client_key(address, config.key), settings.max_client_connections))
         access.reason = "the client exceeds max_client_connections";
     else
         return true;
+    client.load.add(is_denied ? Rejection::denied : Rejection::limited);
     if (settings.access_log != AccessLog::off)
         records_.emplace_back(client.service, client.config, client.origin.address, std::move(access));
     force(client, Ending::reset);
@@ -220,6 +223,7 @@ void Balancer::remove(Connection& connection) {
         while (!client.servers.empty())
             force(*client.servers.back(), Ending::close);
         client.flow.closed = 1;
+        count_connection(client);
         client.service->counts[kWholeService].flow.add(client.flow);
         --clients_;
         --client.service->clients;
@@ -427,6 +431,7 @@ void Balancer::finish(Exchange& exchange) {
     }
     if (exchange.hold != Exchange::Hold::none) release(exchange);
     if (exchange.awaits_client) std::erase(client.blocked, &exchange);
+    count_request(exchange);
     record(exchange);
     if (client.codec->is_multiplexed()) {
         --streams_;
@@ -506,6 +511,7 @@ void Balancer::on_second() {
         connection.is_client ? on_second(static_cast<ClientConnection&>(connection))
                              : on_second(static_cast<ServerConnection&>(connection));
     }
+    memory_->heaviest[row_].on_second(now_);
 }
 
 // A peer that takes bytes is slow but alive.
@@ -525,6 +531,7 @@ void Balancer::on_second(ClientConnection& client) {
     renew_config(client);
     client.codec->allow_resets(kEarlyResetsPerSecond);
     auto& service = *client.service;
+    count_connection(client);
     if (client.flow != Flow{}) service.counts[kWholeService].flow.add(std::exchange(client.flow, {}));
     for (auto* exchange : streams_of(client)) {
         count(*exchange);

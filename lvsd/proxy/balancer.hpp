@@ -93,6 +93,9 @@ public:
     // ---- time
     void on_second();        // timeouts, counters, and the effects of reloads on open connections
     void apply_deadlines();  // call it before the events of each turn, so no byte reaches a server after its deadline
+    void apply_blocks() {    // likewise
+        if (seen_blocks_ != memory_->blocks.generation()) cut_blocked_clients();
+    }
     // Call it every millisecond while requests wait, because other workers do not signal that a server has room again.
     void serve_queue();
     [[nodiscard]] bool has_queue() const { return !waiting_.empty() || !retries_.empty() || has_logins(); }
@@ -146,6 +149,17 @@ private:
     void hold_for_retry(Exchange& exchange);
     void resume_retries();
     [[nodiscard]] bool log_in(Exchange& exchange);
+
+    // balancer_clients.cpp
+    ClientEntry& count_load(const ServiceConfig& config, const IpAddress& address, const ClientLoad& load);
+    void count_request(const Exchange& exchange) {
+        if (exchange.stream.request().sender().is_relayed()) return count_relayed(exchange);
+        ++exchange.client.load.requests;
+        exchange.client.load.add(exchange.stream.destination().rejection);
+    }
+    void count_relayed(const Exchange& exchange);
+    void count_connection(ClientConnection& client);
+    void cut_blocked_clients();
 
     // balancer_moves.cpp
     void drain_for_move(ClientConnection& client);
@@ -202,7 +216,7 @@ private:
     std::vector<Record> records_;
     MoveReader moves_;
     Time next_move_check_{};
-    std::uint64_t seen_cuts_ = 0;
+    std::uint64_t seen_cuts_ = 0, seen_blocks_ = 0;
     Time next_deadline_ = Time::max();  // the earliest one of the slots in use
     std::map<std::string, std::string> files_;
     Time files_time_{}, files_requested_{};  // the request times of `files_` and of the next ones

@@ -102,10 +102,12 @@ struct ClientConnection : Connection {
     http::StreamId last_stream = 0;
     ServerList servers;  // only this client may use them
     Flow flow;           // not yet in the counts of the service
+    ClientLoad load;     // not yet in the ClientTable
     CountedConnection counted;
     std::uint64_t tls_policy = 0;  // that of its handshake
     std::optional<Time> warned;    // when it got Codec::announce_drain()
     bool has_spoken = false, was_in_head = false;
+    bool is_relay = false;  // a trusted proxy; its requests count for their own clients
 };
 
 // How the driver begins TLS with a server.

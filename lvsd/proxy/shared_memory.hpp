@@ -13,6 +13,8 @@
 //   uses      for each slot of a service: the widest Use of its server in the pools. Only lvsd writes them.
 //   moves     the addresses that go to another director (move.hpp). Only lvsd writes them.
 //   loads     for each row: how many clients the process has (client_share.hpp).
+//   blocks    the blocked clients. Only lvsd writes them.
+//   heaviest  for each row: the clients with the most load.
 //
 // An attacker may control a worker, so lvsd uses no number from here as an index without a bound.
 #pragma once
@@ -22,6 +24,8 @@
 #include <atomic>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/proxy/block_table.hpp"
+#include "lvsd/proxy/client_table.hpp"
 #include "lvsd/proxy/overload.hpp"
 
 namespace lvs::proxy {
@@ -92,6 +96,8 @@ struct SharedMemory {
     std::array<std::atomic<Use>, kSlots> uses;
     MoveTable moves;
     std::array<Load, kRows> loads;
+    BlockTable blocks;
+    std::array<ClientTable, kRows> heaviest;
 };
 static_assert(std::atomic<Time>::is_always_lock_free);
 

@@ -73,6 +73,7 @@ struct Share {  // the first command; carries the SharedMemory
 };
 struct Logs {  // all access log files; carries a descriptor for each
     std::vector<std::string> paths;
+    bool has_journal = false;  // standard error leads to it
     friend bool operator==(const Logs&, const Logs&) = default;
 };
 struct Sockets {  // carries TCP sockets that may bind to any address

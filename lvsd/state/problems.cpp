@@ -102,6 +102,8 @@ constexpr std::array kCauses{
              "sysctl net.ipv4.vs"},
     CauseRow{Cause::ftp_helper, AlertKind::driver, "the data connections of an FTP service fail", "{0}",
              "modprobe ip_vs_ftp; cat /proc/net/ip_vs_app"},
+    CauseRow{Cause::block, AlertKind::driver, "blocked clients still reach the services in IPVS", "{0}",
+             "apt install nftables; nft list table inet lvsd_blocks"},
     CauseRow{Cause::session_reset, AlertKind::driver, "some idle clients of a removed server got no reset", "{0}",
              "lvsctl reload  # ends this alert"},
     CauseRow{Cause::warden, AlertKind::driver, "no warden would stand in for lvsd after a restart or a crash", "{0}",

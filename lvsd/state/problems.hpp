@@ -44,6 +44,7 @@ enum class Cause : std::uint8_t {
     module_load,
     sysctl,
     ftp_helper,
+    block,
     session_reset,
     warden,
     notify,

@@ -32,7 +32,8 @@ foreach(package lvsd lvsd-ipvs-dkms lvsd-snmp)
 endforeach()
 
 # Only the package brings a configuration file: an installation by hand must not overwrite one.
-file(WRITE ${DOCS}/lvsd/conffiles "/etc/lvsd/lvsd.toml\n")
+file(WRITE ${DOCS}/lvsd/conffiles "/etc/lvsd/lvsd.toml\n/etc/logrotate.d/lvsd\n")
+install(FILES ../lvsd.logrotate DESTINATION /etc/logrotate.d RENAME lvsd COMPONENT lvsd EXCLUDE_FROM_ALL)
 install(FILES ${PROJECT_SOURCE_DIR}/etc/start.toml DESTINATION /etc/lvsd RENAME lvsd.toml
     COMPONENT lvsd EXCLUDE_FROM_ALL)
 
@@ -71,7 +72,7 @@ set(CPACK_DEBIAN_LVSD_PACKAGE_NAME lvsd)
 set(CPACK_DEBIAN_LVSD_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_LVSD_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_LVSD_PACKAGE_DEPENDS "systemd (>= 252) | systemd-standalone-sysusers, kmod") # the latter in a container
-set(CPACK_DEBIAN_LVSD_PACKAGE_RECOMMENDS "lvsd-ipvs-dkms, dbus, ipvsadm, iproute2, nftables, uacme")
+set(CPACK_DEBIAN_LVSD_PACKAGE_RECOMMENDS "lvsd-ipvs-dkms, dbus, ipvsadm, iproute2, logrotate, nftables, uacme")
 set(CPACK_DEBIAN_LVSD_PACKAGE_SUGGESTS "cockpit-lvsd, lvsd-snmp, openssh-client, polkitd")
 set(CPACK_COMPONENT_LVSD_DESCRIPTION
     "Linux Virtual Server daemon: VRRP, health checks, IPVS

@@ -7,6 +7,7 @@
 //   dr|nat CLIENTS SENDER RECEIVER FIRST COUNT   so many short TCP connections
 //   carry  CLIENTS SENDER RECEIVER 0 COUNT       only the cable, until it has carried COUNT bytes to the receiver
 //   fill   CLIENTS SENDER RECEIVER FIRST COUNT   gives the sender so many established connections, by version 1
+//   crowd  CLIENTS SENDER RECEIVER FIRST COUNT   the same, but one client has a hundredth of them
 
 #include <sched.h>
 #include <unistd.h>
@@ -88,7 +89,7 @@ void converse(int tap, std::uint32_t number, bool is_nat) {
     segment(client, kVirtual, 1000 << 16 | 80, kAck);
 }
 
-void fill(int tap, std::uint32_t first, std::uint32_t count) {
+void fill(int tap, std::uint32_t first, std::uint32_t count, bool has_heavy_client) {
     constexpr std::uint32_t kEach = 40, kSize = 8 + 36 * kEach;
     for (auto number = first; number < first + count;) {
         Frame frame(17, 0x0A090009, 0xE0000051, 8 + kSize);
@@ -101,8 +102,12 @@ void fill(int tap, std::uint32_t first, std::uint32_t count) {
             .put(kEach, 1)
             .put(0x010000, 3);
         for (const auto end = number + kEach; number < end; ++number) {
-            frame.put(6, 2).put(36, 2).put(3, 4).put(1, 2).put(1000, 2).put(80, 2).put(80, 2).put(900, 8);
-            frame.put(kClients + number, 4).put(kVirtual, 4).put(kServers + number % kServerCount, 4);
+            const bool is_heavy = has_heavy_client && number % 100 == 0;
+            const auto port = is_heavy ? 1000 + number / 100 : 1000;
+            frame.put(6, 2).put(36, 2).put(3, 4).put(1, 2).put(port, 2).put(80, 2).put(80, 2).put(900, 8);
+            frame.put(is_heavy ? kClients : kClients + number, 4)
+                .put(kVirtual, 4)
+                .put(kServers + number % kServerCount, 4);
         }
         frame.send(tap);
     }
@@ -118,8 +123,8 @@ int main(int count, char** words) {
                many = static_cast<std::uint32_t>(std::atol(words[6]));
     Cable cable{.sender = std::atoi(words[3]), .receiver = std::atoi(words[4])};
     const auto begun = instructions();
-    if (what == "fill") {
-        fill(cable.sender, first, many);
+    if (what == "fill" || what == "crowd") {
+        fill(cable.sender, first, many, what == "crowd");
     } else if (what == "carry") {
         do
             cable.carry();

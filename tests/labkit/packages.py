@@ -63,7 +63,7 @@ GROUPS = {
     ),
     "servers": (  # only for the full and the long tests
         "openssh-server", "mariadb-server", "postgresql", "redis-server", "memcached", "slapd", "mosquitto", "dovecot-imapd",
-        "dovecot-pop3d", "vsftpd", "galera-4", "lftp", "tnftp", "sip-tester", "uacme", "gunicorn", "bind9-dnsutils",
+        "dovecot-pop3d", "vsftpd", "galera-4", "lftp", "tnftp", "sip-tester", "uacme", "logrotate", "gunicorn", "bind9-dnsutils",
         "tinyproxy-bin", "patroni", "python3-etcd",
     ),
     "databases": ("haproxy", "mariadb-backup", "python3-psycopg2", "python3-pymysql", "python3-cryptography", "socat"),  # bench/databases.py

@@ -242,8 +242,7 @@ static int lvs_conn_show(struct seq_file *m, void *v)
 		return 0;
 	}
 	lvs_conn_line(v, &c);
-	lvs_proc_conn(line, &c);
-	seq_puts(m, line);
+	seq_write(m, line, lvs_proc_conn(line, &c));
 	call = lvs_conn_pe_data(v);
 	if (call) {
 		seq_putc(m, ' ');

@@ -3,6 +3,43 @@
 
 enum { LVS_ADDR_TEXT = 40, LVS_PROTO_TEXT = 12 };
 
+/* snprintf() would be most of the cost of a listing of connections.  These three end their text
+ * with a zero, and return its place. */
+static char *lvs_put_padded(char *to, const char *text, int width)
+{
+	for (; *text; width--)
+		*to++ = *text++;
+	for (; width > 0; width--)
+		*to++ = ' ';
+	*to = 0;
+	return to;
+}
+
+static char *lvs_put_bytes(char *to, const u8 *bytes, int n, const char *digits)
+{
+	for (; n; n--, bytes++) {
+		*to++ = digits[*bytes >> 4];
+		*to++ = digits[*bytes & 15];
+	}
+	*to = 0;
+	return to;
+}
+
+static char *lvs_put_decimal(char *to, u32 value, int width)
+{
+	char digits[10];
+	int n = 0;
+
+	do
+		digits[n++] = (char)('0' + value % 10);
+	while (value /= 10);
+	to = lvs_put_padded(to, "", width - n);
+	while (n)
+		*to++ = digits[--n];
+	*to = 0;
+	return to;
+}
+
 /* A service can have any protocol number, even an unassigned one. */
 static void lvs_proto_text(char *text, u16 proto)
 {
@@ -17,28 +54,27 @@ static void lvs_proto_text(char *text, u16 proto)
 
 	for (i = 0; i < ARRAY_SIZE(known); i++) {
 		if (known[i].proto == proto) {
-			snprintf(text, LVS_PROTO_TEXT, "%s", known[i].name);
+			lvs_put_padded(text, known[i].name, 0);
 			return;
 		}
 	}
 	snprintf(text, LVS_PROTO_TEXT, "IP_%u", proto);
 }
 
-/* IPv4 as one number, IPv6 in full. */
-static void lvs_addr_text(char *text, u16 af, const union nf_inet_addr *addr)
+/* IPv4 as one number, IPv6 in full.  Returns the end of the text. */
+static char *lvs_addr_text(char *to, u16 af, const union nf_inet_addr *addr)
 {
+	const u8 *bytes = (const u8 *)addr;
 	unsigned int i;
 
-	if (af == AF_INET) {
-		snprintf(text, LVS_ADDR_TEXT, "%08X", ntohl(addr->ip));
-		return;
+	if (af == AF_INET)
+		return lvs_put_bytes(to, bytes, 4, "0123456789ABCDEF");
+	for (i = 0; i < 16; i += 2) {
+		if (i)
+			*to++ = ':';
+		to = lvs_put_bytes(to, bytes + i, 2, "0123456789abcdef");
 	}
-	for (i = 0; i < 4; i++) {
-		u32 word = ntohl(addr->ip6[i]);
-
-		snprintf(text + 10 * i, 11, "%04x:%04x%s", word >> 16, word & 0xffff,
-			 i < 3 ? ":" : "");
-	}
+	return to;
 }
 
 /* Writes address and port; an IPv6 address gets brackets. */
@@ -99,25 +135,34 @@ int lvs_proc_dest(char *line, const struct lvs_proc_dest *d)
 			    lvs_fwd_name(d->fwd), d->weight, d->active, d->inactive);
 }
 
+static char *lvs_put_end(char *to, const struct lvs_proc_end *end)
+{
+	*to++ = ' ';
+	to = lvs_addr_text(to, end->af, &end->addr);
+	*to++ = ' ';
+	return lvs_put_bytes(to, (const u8 *)&end->port, 2, "0123456789ABCDEF");
+}
+
 static int lvs_proc_ends(char *line, const struct lvs_proc_conn *c)
 {
-	char client[LVS_ADDR_TEXT], virtual[LVS_ADDR_TEXT], real[LVS_ADDR_TEXT];
 	char proto[LVS_PROTO_TEXT];
+	char *to;
 
 	lvs_proto_text(proto, c->proto);
-	lvs_addr_text(client, c->client.af, &c->client.addr);
-	lvs_addr_text(virtual, c->virtual.af, &c->virtual.addr);
-	lvs_addr_text(real, c->real.af, &c->real.addr);
-	return snprintf(line, LVS_LINE, "%-3s %s %04X %s %04X %s %04X", proto, client,
-			ntohs(c->client.port), virtual, ntohs(c->virtual.port), real,
-			ntohs(c->real.port));
+	to = lvs_put_padded(line, proto, 3);
+	to = lvs_put_end(to, &c->client);
+	to = lvs_put_end(to, &c->virtual);
+	return (int)(lvs_put_end(to, &c->real) - line);
 }
 
 int lvs_proc_conn(char *line, const struct lvs_proc_conn *c)
 {
-	int n = lvs_proc_ends(line, c);
+	char *to = line + lvs_proc_ends(line, c);
 
-	return n + snprintf(line + n, LVS_LINE - n, " %-11s %7u", c->state, c->expires);
+	*to++ = ' ';
+	to = lvs_put_padded(to, c->state, 11);
+	*to++ = ' ';
+	return (int)(lvs_put_decimal(to, c->expires, 7) - line);
 }
 
 int lvs_proc_conn_sync(char *line, const struct lvs_proc_conn *c)

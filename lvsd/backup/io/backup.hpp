@@ -13,8 +13,8 @@
 // A restore checks all before it changes anything, and never unpacks: it writes only the files that the configuration
 // in the archive names.
 //
-// Files: collect.cpp (backup), restore.cpp, archive.cpp (the bytes), staged_files.cpp (the disk), main.cpp. The functions
-// block. An error without a code is a sentence for the operator.
+// Files: collect.cpp (backup), restore.cpp, report.cpp (`lvsctl report`), archive.cpp (the bytes), staged_files.cpp (the
+// disk), main.cpp. The functions block. An error without a code is a sentence for the operator.
 #pragma once
 
 #include <functional>
@@ -70,6 +70,11 @@ using Matching = std::function<std::vector<std::string>(const std::string& patte
 // The files that exist according to `matching`, and that a valid configuration names for any director.
 [[nodiscard]] std::set<std::string> named_files(const config::Loaded& loaded, const Matching& matching);
 [[nodiscard]] Result<Summary> back_up(const Request& request);
+// The configuration that lvsd has last run with, or else the one on the disk.
+[[nodiscard]] config::Loaded load_in_force(const Request& request);
+
+// report.cpp
+[[nodiscard]] Result<Summary> report(const Request& request);  // an archive for people, without secrets
 
 // restore.cpp
 [[nodiscard]] Result<Summary> restore(const Request& request);

@@ -195,6 +195,10 @@ std::set<std::string> named_files(const config::Loaded& loaded, const Matching& 
     return out;
 }
 
+config::Loaded load_in_force(const Request& request) {
+    return load_recorded(request, read_whole_store(request.state_dir).value_or(cluster::Store()));
+}
+
 Result<Summary> back_up(const Request& request) {
     const auto store = read_whole_store(request.state_dir);
     if (!store) return std::unexpected(store.error());

@@ -2,7 +2,7 @@
 //
 // lvsctl starts this program (backup.hpp). It prints the Summary as JSON, or an error on standard error.
 //
-//   lvsd-backup backup|restore|force-restore ARCHIVE CONFIG STATE_DIR SOCKET DIRECTOR USER run|dry-run
+//   lvsd-backup backup|report|restore|force-restore ARCHIVE CONFIG STATE_DIR SOCKET DIRECTOR USER run|dry-run
 #include <fmt/core.h>
 
 #include <boost/json.hpp>
@@ -14,11 +14,11 @@ namespace {
 
 lvs::Result<lvs::backup::Summary> run_action(const std::string& action, lvs::backup::Request request) {
     try {
-        if (action != "backup") return lvs::backup::restore(request);
+        if (action != "backup" && action != "report") return lvs::backup::restore(request);
         const lvs::director::Options defaults;
         if (request.config.empty()) request.config = defaults.config_path;
         if (request.state_dir.empty()) request.state_dir = defaults.state_dir;
-        return lvs::backup::back_up(request);
+        return action == "report" ? lvs::backup::report(request) : lvs::backup::back_up(request);
     } catch (const std::exception& error) {  // std::filesystem throws
         return lvs::backup::refusal(error.what());
     }
@@ -28,7 +28,7 @@ lvs::Result<lvs::backup::Summary> run_action(const std::string& action, lvs::bac
 
 int main(int argc, char** argv) {
     const std::string action = argc == 9 && argv[2][0] == '/' ? argv[1] : "";
-    if (action != "backup" && action != "restore" && action != "force-restore") {
+    if (action != "backup" && action != "report" && action != "restore" && action != "force-restore") {
         fmt::print(stderr, "lvsd-backup is started by lvsctl, see lvsctl(1)\n");
         return 2;
     }
@@ -38,7 +38,8 @@ int main(int argc, char** argv) {
         fmt::print(stderr, "{}\n", to_string(done.error()));
         return 1;
     }
-    boost::json::object out{{"director", done->director},
+    boost::json::object out{{"archive", argv[2]},
+                            {"director", done->director},
                             {"taken_us", done->taken_us},
                             {"files", boost::json::array(done->files.begin(), done->files.end())},
                             {"notes", boost::json::array(done->notes.begin(), done->notes.end())}};

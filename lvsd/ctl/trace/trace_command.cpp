@@ -58,6 +58,7 @@ public:
         const auto service = find_service(*snapshot);
         if (!service) return kFailed;
         warn_if_backup(*snapshot, *service);
+        warn_if_blocked(context, client->address);
         if (watch_) return follow(context, *client, *service);
         std::ifstream table("/proc/net/ip_vs");
         if (!table && service->forward != "proxy")
@@ -76,6 +77,7 @@ private:
         url.method = method_;
         url.headers = headers_;
         url.client = IpAddress::parse(from_);
+        if (url.client) warn_if_blocked(context, *url.client);
         auto json = ask(context.source, {.method = "DescribeWithSecrets"});
         if (!json) json = fetch_description(context.source);  // the caller is no admin
         const auto snapshot = json ? state::parse_json(*json) : std::unexpected(json.error());

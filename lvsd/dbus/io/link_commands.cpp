@@ -54,6 +54,9 @@ struct Permission {
     Request operator()(const AddServer& c) const { return {kMayOverride, "add", c.target}; }
     Request operator()(const RemoveServer& c) const { return {kMayOverride, "remove", c.target}; }
     Request operator()(const CountConnections& c) const { return {kMayOverride, "drain", c.target}; }
+    Request operator()(const BlockClient& c) const { return {kMayOverride, "block", c.network}; }
+    Request operator()(const UnblockClient& c) const { return {kMayOverride, "unblock", c.network}; }
+    Request operator()(const ListClients& c) const { return {kMayOverride, "clients", c.service, c.count != 0}; }
     Request operator()(const OverrideRouter& c) const {
         return {kMayFailover, std::string(to_string(c.action)), c.router};
     }
@@ -242,6 +245,30 @@ Command read_count(Arguments& in, const View&) {
     return out;
 }
 
+Command read_block(Arguments& in, const View&) {
+    BlockClient out{in.text()};
+    in.read_options(
+        {{"expires_us", &out.expires}, {"reason", &out.reason}, {"force", &out.force}, {"dry_run", &out.is_dry_run}});
+    return out;
+}
+
+Command read_unblock(Arguments& in, const View&) {
+    UnblockClient out{in.text()};
+    in.read_options({{"dry_run", &out.is_dry_run}});
+    return out;
+}
+
+Command read_list_clients(Arguments& in, const View&) {
+    ListClients out{in.text()};
+    std::string order(to_string(out.order));
+    std::optional<std::uint32_t> count;
+    in.read_options({{"sort", &order}, {"count", &count}});
+    out.order = in.choice<ClientOrder>("sort", order);
+    out.count = count.value_or(out.count);
+    if (out.count > ListClients::kMaxCount) in.refuse(fmt::format("count is at most {}", ListClients::kMaxCount));
+    return out;
+}
+
 Command read_cluster_join(Arguments& in, const View&) {
     ClusterJoin out{in.text()};
     out.token = in.text();
@@ -328,6 +355,9 @@ std::vector<sd_bus_vtable> manager_commands() {
             command_row<read_remove_server>("RemoveServer", "sa{sv}", "target\0options\0json\0"),
             command_row<read_count>("CountConnections", "sa{sv}", "target\0options\0json\0"),
             method_row("Timeline", "tttu", "s", "since\0until\0until_id\0max\0json\0", read_timeline),
+            command_row<read_block>("BlockClient", "sa{sv}", "network\0options\0json\0"),
+            command_row<read_unblock>("UnblockClient", "sa{sv}", "network\0options\0json\0"),
+            command_row<read_list_clients>("ListClients", "sa{sv}", "service\0options\0json\0"),
             command_row<with_text<ClusterInit>>("ClusterInit", "s", "address\0json\0"),
             command_row<read_cluster_join>("ClusterJoin", "ssa{sv}", "address\0token\0options\0json\0"),
             command_row<with_text<ClusterRemove>>("ClusterRemove", "s", "member\0json\0"),

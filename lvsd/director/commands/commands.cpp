@@ -25,7 +25,8 @@ constexpr bool kIsReload = requires(Reloader& reloader, const C& command) {
 }  // namespace
 
 Commands::Commands(RunningConfig& config, ClusterAgent& cluster, HandoffWriter& handoff, Reloader& reloader,
-                   VirtualRouters& routers, AnnouncedRoutes& routes, WitnessAgent& witness, TlsAgent& tls, Output& out)
+                   VirtualRouters& routers, AnnouncedRoutes& routes, WitnessAgent& witness, TlsAgent& tls,
+                   Blocks& blocks, Output& out)
     : engine_(config.engine()),
       reloader_(reloader),
       routers_(routers),
@@ -34,7 +35,9 @@ Commands::Commands(RunningConfig& config, ClusterAgent& cluster, HandoffWriter& 
       tls_(tls),
       out_(out),
       cluster_requests_(cluster, config.files()),
-      servers_(config, cluster, cluster_requests_, handoff, out) {}
+      servers_(config, cluster, cluster_requests_, handoff, out),
+      blocks_(engine_, blocks, cluster.replica(), cluster_requests_, out),
+      client_lists_(engine_, blocks, cluster.replica(), out) {}
 
 void Commands::on_request(Request request) {
     if (!out_.desired().is_running())
@@ -52,6 +55,10 @@ template <class C>
 void Commands::run([[maybe_unused]] Time now, const Call& call, const C& command) {
     if constexpr (kRuns<ServerCommands, C>)
         servers_.run(now, call, command);
+    else if constexpr (kRuns<BlockCommands, C>)
+        blocks_.run(now, call, command);
+    else if constexpr (kRuns<ClientLists, C>)
+        client_lists_.run(now, call, command);
     else if constexpr (kRuns<VirtualRouters, C>)
         routers_.run(now, call, command);
     else if constexpr (kRuns<AnnouncedRoutes, C>)
@@ -81,6 +88,7 @@ void Commands::update(Time now, const Observed& observed) {
 
 void Commands::on_phase(Time now, Phase phase) {
     if (phase != Phase::stopping) return;
+    client_lists_.refuse_all();
     for (const auto& request : requests_)
         out_.add(Reply{request.id, refuse_for_stop()});
     requests_.clear();

@@ -9,6 +9,8 @@
 #include "lvsd/director/addresses/announced_routes.hpp"
 #include "lvsd/director/addresses/virtual_routers.hpp"
 #include "lvsd/director/addresses/witness_agent.hpp"
+#include "lvsd/director/clients/block_commands.hpp"
+#include "lvsd/director/clients/client_lists.hpp"
 #include "lvsd/director/commands/server_commands.hpp"
 #include "lvsd/director/reload/reloader.hpp"
 #include "lvsd/director/tls/tls_agent.hpp"
@@ -18,10 +20,12 @@ namespace lvs::director {
 class Commands final : public Part {
 public:
     Commands(RunningConfig& config, ClusterAgent& cluster, HandoffWriter& handoff, Reloader& reloader,
-             VirtualRouters& routers, AnnouncedRoutes& routes, WitnessAgent& witness, TlsAgent& tls, Output& out);
+             VirtualRouters& routers, AnnouncedRoutes& routes, WitnessAgent& witness, TlsAgent& tls, Blocks& blocks,
+             Output& out);
 
     void on_request(Request request);
     void on_message(Time now, const cluster::Envelope& envelope) { servers_.on_message(now, envelope); }
+    void on_counted(Time now, const ClientsCounted& counted) { client_lists_.on_counted(now, counted); }
     void on_phase(Time now, Phase phase) override;
     void update(Time now, const Observed& observed);
     // Sends the replies that have waited for other members.
@@ -44,6 +48,8 @@ private:
     Output& out_;
     ClusterRequests cluster_requests_;
     ServerCommands servers_;
+    BlockCommands blocks_;
+    ClientLists client_lists_;
     std::vector<Request> requests_;
 };
 

@@ -157,7 +157,7 @@ void MainLoop::make_loop() {
     proxy_.adopt(handoff_.store().take_listeners(), desired().handoff->proxies);
     LoopOwner& owner = *this;
     loop_.emplace(*director_,
-                  Drivers{owner, *ipvs_, *checks_, proxy_, addresses_, links_, files_, handoff_, operators_});
+                  Drivers{owner, *ipvs_, *checks_, proxy_, clients_, addresses_, links_, files_, handoff_, operators_});
 }
 
 void MainLoop::watch_signals() {
@@ -295,6 +295,7 @@ state::Problems MainLoop::driver_problems() const {
     links_.add_problems(out);
     ipvs_->add_problems(out);
     proxy_.add_problems(out);
+    clients_.add_problems(out);
     addresses_.add_problems(out);
     handoff_.add_problems(out);
     operators_.add_problems(out);

@@ -9,6 +9,7 @@
 
 #include "lvsd/director/director.hpp"
 #include "lvsd/director/io/address_io.hpp"
+#include "lvsd/director/io/client_io.hpp"
 #include "lvsd/director/io/drivers/checks.hpp"
 #include "lvsd/director/io/drivers/obstacle_watch.hpp"
 #include "lvsd/director/io/file_io.hpp"
@@ -76,6 +77,7 @@ private:
 
     FileIo files_;
     ProxyIo proxy_;
+    ClientIo clients_{io_, proxy_.manager(), callbacks()};
     HandoffIo handoff_;  // has the shared memory of the routers and the checks
     AddressIo addresses_;
     LinkIo links_;

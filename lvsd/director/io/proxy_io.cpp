@@ -7,6 +7,7 @@
 #include "ipvs/io/direct.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/director/status/event_of.hpp"
+#include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::director {
 
@@ -14,7 +15,7 @@ ProxyIo::ProxyIo(asio::io_context& loop, const Options& options, const LateBindi
                  const LoopCallbacks& callbacks)
     : callbacks_(callbacks),
       acme_(loop, options.acme_path, callbacks.handle),
-      manager_(loop, {.program = options.proxy_path},
+      manager_(loop, {.program = options.proxy_path, .log_dir = options.log_dir, .has_journal = journal_is_attached()},
                {.on_worker = [this](bool up, const std::string& reason) { on_worker(up, reason); },
                 .on_refused = [this](const std::string& service, const Error& why) { on_refused(service, why); },
                 .join_late_binding = [&late] { return late.is_known ? ipvs::join_late_binding(late.extension) : Fd(); },

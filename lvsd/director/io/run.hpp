@@ -15,7 +15,8 @@ struct Options {
     std::string config_path = "/etc/lvsd/lvsd.toml";
     std::string socket_path = "/run/lvsd/lvsd.sock";
     std::string state_dir = "/var/lib/lvsd";
-    std::string name;  // the director's, unless [cluster] has `name`; main() defaults to the host name
+    std::string log_dir;  // for access logs; empty: standard error
+    std::string name;     // the director's, unless [cluster] has `name`; main() defaults to the host name
     std::string checker_path;
     std::string runner_path;    // the program that runs scripts
     std::string resolver_path;  // the program that looks up host names

@@ -59,6 +59,15 @@ public:
     virtual void kill_former_proxies() = 0;
 };
 
+// The clients of both IPVS and lvsd-proxy.
+class ClientDrivers {
+public:
+    virtual ~ClientDrivers() = default;
+    virtual void reconcile_blocks(const ipvs::BlockedClients& blocked) = 0;
+    virtual void remove_blocks() = 0;  // from the kernel, for a stop
+    virtual void carry_out(const CountClients& count) = 0;
+};
+
 // The virtual routers and the announced routes.
 class AddressDrivers {
 public:
@@ -157,6 +166,7 @@ struct Drivers {
     IpvsDrivers& ipvs;
     CheckDrivers& checks;
     ProxyDrivers& proxy;
+    ClientDrivers& clients;
     AddressDrivers& addresses;
     LinkDrivers& links;
     FileDrivers& files;

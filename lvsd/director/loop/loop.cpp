@@ -52,6 +52,7 @@ Loop::Generations Loop::generations_of(const Desired& desired) {
     out.config = desired.config_generation;
     out.files_written = desired.files_written;
     out.kernel = desired.kernel.generation;
+    out.blocked = desired.blocked.generation;
     out.checks = desired.checks.generation;
     out.trials = desired.trials.generation;
     out.proxy = desired.proxy.generation;
@@ -104,6 +105,7 @@ void Loop::reconcile_running(const Generations& next) {
     if (next.config != applied_.config) configure();
     if (next.config != applied_.config || next.kernel != applied_.kernel) drivers_.ipvs.reconcile_sync_daemons();
     if (next.kernel != applied_.kernel) drivers_.ipvs.reconcile_kernel_settings();
+    if (next.blocked != applied_.blocked) drivers_.clients.reconcile_blocks(desired_.blocked.value);
     if (next.trials != applied_.trials) drivers_.checks.reconcile_trials(desired_.trials.value, global);
     if (next.checks != applied_.checks) drivers_.checks.reconcile_checks(desired_.checks.value, global);
     if (next.ticket_secrets != applied_.ticket_secrets)
@@ -184,6 +186,7 @@ void Loop::stop_drivers() {
     drivers_.checks.stop_checks();
     if (!ending.keeps_table) drivers_.ipvs.stop_sync_daemons();
     drivers_.ipvs.stop_table();
+    if (!ending.keeps_table) drivers_.clients.remove_blocks();
 }
 
 // ---- effects ----------------------------------------------------------------------------------------------
@@ -208,6 +211,7 @@ void Loop::carry_out(Effect& effect) {
         [this](ListSessions& list) { drivers_.ipvs.carry_out(list); },
         [this](ResetSessions& reset) { drivers_.ipvs.carry_out(reset); },
         [this](SendConnections& send) { drivers_.ipvs.carry_out(send); },
+        [this](CountClients& count) { drivers_.clients.carry_out(count); },
         [this](Steer& steer) { drivers_.addresses.carry_out(steer); },
         [this](SendGarp& garp) { drivers_.addresses.carry_out(garp); },
         [this](KillOrphanedProxies& orphans) { drivers_.proxy.carry_out(orphans); },

@@ -25,7 +25,7 @@ private:
     struct Generations {  // as in Desired
         Phase phase = Phase::reading;
         std::uint64_t config = 0, files_written = 0, reload_signals = 0;
-        std::uint64_t kernel = 0, checks = 0, trials = 0, proxy = 0, moves = 0, ticket_secrets = 0;
+        std::uint64_t kernel = 0, blocked = 0, checks = 0, trials = 0, proxy = 0, moves = 0, ticket_secrets = 0;
         std::uint64_t routers = 0, trackers = 0, masters = 0, exports = 0;
         std::uint64_t stances = 0, vetoes = 0, probes = 0, grants = 0, claims = 0;
         std::uint64_t cluster = 0, choices = 0, store = 0, handoff = 0;

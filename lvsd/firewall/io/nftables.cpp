@@ -64,6 +64,16 @@ Result<Ruleset> read_nftables() {
     return out;
 }
 
+bool has_table(std::string_view name) {
+    netlink::Socket socket;
+    if (!socket.open({.protocol = NETLINK_NETFILTER, .buffer = 64 * 1024, .timeout = std::chrono::seconds(5)}))
+        return false;
+    Ruleset found;
+    dump(socket, dump_request(NFT_MSG_GETTABLE, 0),
+         [&found](std::uint8_t family, const Attributes& message) { found.add_table(family, message); });
+    return std::ranges::any_of(found.tables, [name](const auto& each) { return each.first.second == name; });
+}
+
 Changes::Kind Changes::read(const Ruleset& ruleset) {
     constexpr int kMaxDatagrams = 8192;
     if (!socket_.is_open()) {

@@ -72,6 +72,8 @@ public:
             return;
         }
         if (!config_.counted_routes.empty()) config_.count_servers_up();
+        if (request_.sender().is_relayed() && memory_.blocks.contains(request_.sender().address()))
+            return deny("the client is blocked");
         const auto found = route_request(config_.route_table, head_, request_.sender().address(),
                                          config_.settings.merges_slashes, *this);
         if (to_.route != nullptr && to_.route->reads_headers) request_.save_head();
@@ -177,7 +179,7 @@ private:
     bool passes(const model::Rules& rules, const std::optional<Limit>& limit, const Realm* realm) {
         const auto& sender = request_.sender();
         if (rules.filters_clients() && !rules.admits(sender.address()))
-            refuse(403, "the client is not allowed");
+            deny("the client is not allowed");
         else if (rules.needs_client_certificate && !sender.origin().client_subject)
             refuse(403, "the client has no certificate");
         else if (limit && !rules.rate_limit.except.contains(sender.address()))
@@ -202,6 +204,7 @@ private:
         const auto wait = take_request(memory_, now_, key, limit.rate);
         if (!wait) return;
         refuse(429, "the client exceeds rate_limit");
+        to_.rejection = Rejection::limited;
         reply_->retry_after = *wait;
     }
 
@@ -221,6 +224,10 @@ private:
     }
 
     void refuse(int status, std::string_view reason = {}) { reply_.emplace(LocalReply::Kind::error, status, reason); }
+    void deny(std::string_view reason) {
+        refuse(403, reason);
+        to_.rejection = Rejection::denied;
+    }
     LocalReply& answer(int status) { return reply_.emplace(LocalReply::Kind::action, status); }
 
     ServiceConfig& config_;

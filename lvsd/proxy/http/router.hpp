@@ -6,6 +6,7 @@
 // rewrite the path, and then reply or rewrite the headers.
 #pragma once
 
+#include "lvsd/proxy/client_table.hpp"
 #include "lvsd/proxy/http/compressor.hpp"
 #include "lvsd/proxy/http/request.hpp"
 #include "lvsd/proxy/http/response.hpp"
@@ -26,6 +27,7 @@ struct Destination {
     bool logs_in = false;                           // the request authenticates its connection
     std::unique_ptr<Login> login{};                 // null: it needs no password, or has passed
     std::unique_ptr<Compressor> compressor{};       // null: the response stays as it is
+    Rejection rejection = Rejection::none;
 };
 
 // Sets `out`, counts the request for `rate_limit`, and rewrites it. Absent: it needs a login, a server or a file.

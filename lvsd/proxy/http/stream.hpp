@@ -40,6 +40,7 @@ public:
     void on_request(Time now, http::Message&& message);
     void on_response(Time now, http::Message&& message);
     void on_client_lost();
+    void on_blocked() { abort({http::ErrorCode::internal, 0, "the client is blocked"}); }
     void on_server_lost(const Loss& loss);
     void on_progress(Time now) { active_ = now; }  // a slow peer has taken bytes
     void on_time(Time now);

@@ -8,6 +8,8 @@
 #include <climits>
 #include <utility>
 
+#include "lvsd/runtime/clock.hpp"
+
 namespace lvs::proxy {
 namespace {
 
@@ -72,11 +74,30 @@ bool LogWriter::flush(Duration timeout) {
     return changed_.wait_for(lock, timeout, [this] { return is_idle_; });
 }
 
+std::string LogWriter::take_for_journal(std::string_view& lines) {
+    if (const auto now = monotonic_now(); now >= next_second_) {
+        next_second_ = now + std::chrono::seconds(1);
+        journal_room_ = kJournalLines;
+    }
+    std::string out;
+    for (; !lines.empty() && journal_room_ != 0; --journal_room_) {
+        const auto line = lines.substr(0, lines.find('\n') + 1);
+        out.append("<7>").append(line);  // sd-daemon(3)
+        lines.remove_prefix(line.size());
+    }
+    return out;
+}
+
 // Other processes write to standard error, too. A pipe keeps only PIPE_BUF bytes together.
-std::uint64_t LogWriter::write(const Batch& batch) const {
+std::uint64_t LogWriter::write(const Batch& batch) {
     std::string_view rest = batch.lines;
     if (batch.file) rest = write_lines(batch.file->get(), rest, kMaxBytes);
-    return static_cast<std::uint64_t>(std::ranges::count(write_lines(standard_error_, rest, PIPE_BUF), '\n'));
+    const auto count = [](std::string_view lines) {
+        return static_cast<std::uint64_t>(std::ranges::count(lines, '\n'));
+    };
+    if (!has_journal_) return count(write_lines(standard_error_, rest, PIPE_BUF));
+    const auto some = take_for_journal(rest);
+    return count(write_lines(standard_error_, some, PIPE_BUF)) + count(rest);
 }
 
 void LogWriter::run() {

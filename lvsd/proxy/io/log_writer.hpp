@@ -5,9 +5,13 @@
 // If kMaxBytes wait, further lines are dropped and counted. Standard error gets their number when the thread can write
 // again, and it gets the lines that a file refuses.
 //
+// The journal needs more care, because it has lvsd's events. It gets at most kJournalLines in a second, with the priority
+// "debug": journald limits the rate of that priority separately, so these lines suppress no event.
+//
 // Owner: the worker. Create it before install_seccomp(), which forbids new threads.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <memory>
 #include <mutex>
@@ -23,6 +27,7 @@ namespace lvs::proxy {
 class LogWriter {
 public:
     static constexpr std::size_t kMaxBytes = std::size_t{8} << 20U;
+    static constexpr std::size_t kJournalLines = 250;
     using File = std::shared_ptr<const Fd>;  // null: standard error
 
     explicit LogWriter(int standard_error = 2);
@@ -30,6 +35,7 @@ public:
     LogWriter(const LogWriter&) = delete;
     LogWriter& operator=(const LogWriter&) = delete;
 
+    void use_journal() { has_journal_ = true; }         // standard error leads to it
     void add(const File& file, std::string_view line);  // it ends with a newline
     void close(File file);                              // after its lines; close(2) can block, too
     [[nodiscard]] std::uint64_t dropped() const;        // lines, since the start
@@ -41,9 +47,13 @@ private:
         std::string lines{};
     };
     void run();
-    [[nodiscard]] std::uint64_t write(const Batch& batch) const;  // returns the number of lines that are lost
+    [[nodiscard]] std::uint64_t write(const Batch& batch);  // returns the number of lines that are lost
+    [[nodiscard]] std::string take_for_journal(std::string_view& lines);
 
     int standard_error_;
+    std::atomic<bool> has_journal_ = false;
+    Time next_second_{};            // only the thread uses these two
+    std::size_t journal_room_ = 0;  // lines, until then
     mutable std::mutex mutex_;
     std::condition_variable changed_;
     std::vector<Batch> batches_;  // one for each file

@@ -61,6 +61,11 @@ Result<Fd> listen_on(const Endpoint& endpoint, bool shares_port = false) {
     return fd;
 }
 
+void use_log_dir(model::ProxySettings& settings, const std::string& folder) {
+    if (folder.empty() || settings.access_log == AccessLog::off || !settings.access_log_file.empty()) return;
+    settings.access_log_file = folder + (settings.access_log == AccessLog::json ? "/access-json.log" : "/access.log");
+}
+
 void send_command(Supervisor& worker, const wire::Bytes& command, std::vector<Fd> fds = {}) {
     std::vector<Fd> some;
     for (auto& fd : fds) {
@@ -93,6 +98,7 @@ void ProxyManager::open_memory() {
     memory_file_ = std::move(file);
     memory_->format = SharedMemory::kFormat;
     if (getrandom(&memory_->seed, sizeof memory_->seed, GRND_NONBLOCK) < 0) memory_->seed = 0;
+    memory_->blocks.write(blocked_);
     slots_.emplace(*memory_, monotonic_now());
 }
 
@@ -208,6 +214,8 @@ bool ProxyManager::configure(std::vector<Service> services) {
     if (workers_.empty() && !services.empty()) start();
     lacks_slots_ = slots_ && !slots_->update(monotonic_now(), services);
     std::erase_if(services, [](const Service& service) { return service.is_leaving; });
+    for (auto& service : services)
+        use_log_dir(service.settings, options_.log_dir);
     note_needs(services);
     std::set<Endpoint> in_use, wanted;
     std::map<std::string, std::set<std::uint64_t>> parts;
@@ -252,6 +260,18 @@ void ProxyManager::set_moves(Moves moves) {
     if (memory_) write_moves(*memory_, moves_);
     set_listener_options();
     counter_.set_moves(moves_);
+}
+
+void ProxyManager::set_blocked(std::vector<Prefix> networks) {
+    blocked_ = std::move(networks);
+    if (memory_) memory_->blocks.write(blocked_);
+}
+
+std::vector<ClientCount> ProxyManager::read_clients() const {
+    std::vector<ClientCount> out;
+    for (std::size_t row = 0; memory_ && row < SharedMemory::kRows; ++row)
+        memory_->heaviest[row].read(monotonic_now(), memory_->rows[row].pid != 0, out);
+    return out;
 }
 
 void ProxyManager::set_listener_options() const {
@@ -420,7 +440,7 @@ std::string ProxyManager::resource_error() const {
     for (const auto* error : {&socket_error_, &folder_error_, &log_error_})
         if (!error->empty()) return "cannot " + *error;
     if (dropped_lines_ != 0 && monotonic_now() - last_drop_ < kDropAlert)
-        return "cannot write the access log fast enough; " + std::to_string(dropped_lines_) +
+        return "cannot write the access log, because the disk is slow or full; " + std::to_string(dropped_lines_) +
                " lines were dropped since lvsd started";
     return lacks_slots_ ? "cannot count or end the connections of more than 65535 servers" : "";
 }
@@ -479,6 +499,7 @@ void ProxyManager::reopen_logs() {
 
 void ProxyManager::send_logs(Supervisor& worker) const {
     wire::Logs command;
+    command.has_journal = options_.has_journal;
     std::vector<Fd> files;
     for (const auto& [path, file] : logs_) {
         command.paths.push_back(path);

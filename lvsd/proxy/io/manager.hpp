@@ -47,6 +47,8 @@ public:
     struct Options {
         std::string program = "/usr/libexec/lvsd/lvsd-proxy";
         std::string user = "lvsd-proxy";  // falls back to the user "nobody" if this user does not exist
+        std::string log_dir{};            // for the access logs without `access_log_file`; empty: standard error
+        bool has_journal = false;         // standard error leads to it
     };
     struct Callbacks {
         std::function<void(bool up, const std::string& reason)> on_worker;
@@ -70,6 +72,8 @@ public:
     void update_pools(const std::vector<Service>& services, const PoolChanges& changes);
     void set_ticket_secrets(std::vector<std::string> secrets);
     void set_moves(Moves moves);
+    void set_blocked(std::vector<Prefix> networks);               // as for BlockTable::write()
+    [[nodiscard]] std::vector<ClientCount> read_clients() const;  // a client has a count from each worker
     [[nodiscard]] const OpenConnections& open_connections() const { return counter_.open(); }
     // Gives each worker a new socket for late binding. Call it when the kernel module has been loaded.
     void join_late_binding() const;
@@ -133,6 +137,7 @@ private:
     std::set<Endpoint> optional_;        // the addresses of optional services
     std::set<Endpoint> late_;            // the addresses with late binding
     Moves moves_;
+    std::vector<Prefix> blocked_;
     ConnectionCounter counter_{io_, callbacks_.on_counted};
     wire::TicketSecrets tickets_;
     std::map<std::uint32_t, StatsTable> stats_;  // by id

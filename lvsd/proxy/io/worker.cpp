@@ -72,6 +72,7 @@ void Worker::poll() {
     if (!yielding_.empty()) share_.on_yielded(now_ - last_turn);
     balancer.set_time(now_);
     balancer.apply_deadlines();
+    balancer.apply_blocks();
     if (!yielding_.empty()) resume_yielding();
     for (const auto& event : std::span(events).first(static_cast<std::size_t>(std::max(count, 0)))) {
         auto* source = static_cast<Source*>(event.data.ptr);

@@ -119,6 +119,7 @@ private:
 
     Fd link_;
     LogWriter& log_;
+    Timestamps timestamps_;
     Fd epoll_;
     Time now_{};
     Time next_second_{};

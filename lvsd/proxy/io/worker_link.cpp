@@ -8,6 +8,7 @@
 
 #include "lvsd/proxy/io/worker_sources.hpp"
 #include "lvsd/proxy/service_updates.hpp"
+#include "lvsd/runtime/clock.hpp"
 #include "lvsd/runtime/fd_link.hpp"
 
 namespace lvs::proxy {
@@ -109,6 +110,7 @@ void Worker::handle(wire::Share& command) {
 }
 
 void Worker::handle(wire::Logs& command) {
+    if (command.has_journal) log_.use_journal();
     if (sockets_.size() != command.paths.size()) return;  // this process had no descriptors left
     for (auto& [path, file] : std::exchange(logs_, {}))
         log_.close(std::move(file));
@@ -226,8 +228,10 @@ void Worker::log_records() {
 void Worker::log(const ServiceState& service, const ServiceConfig& config, std::string_view client,
                  const Access& access) {
     const auto file = logs_.find(config.settings.access_log_file);
-    log_.add(file == logs_.end() ? nullptr : file->second,
-             access_line(config.settings.access_log, service.name, client, access, now_));
+    auto line = access_line(config.settings.access_log, service.name, client, access, now_);
+    if (file == logs_.end()) return log_.add(nullptr, line);
+    timestamps_.add_to(line, config.settings.access_log, Duration(read_clock_ns(CLOCK_REALTIME)));
+    log_.add(file->second, line);
 }
 
 }  // namespace lvs::proxy

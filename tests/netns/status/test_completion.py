@@ -23,6 +23,7 @@ servers = ["[::1]:9"]
 """
 SERVERS = {"shop/127.0.0.1:9", "shop/127.0.0.1:10", "shop6/[::1]:9"}
 COMMANDS = {"status", "health", "top", "services", "servers", "routers", "checks", "trace", "doctor", "events", "watch", "plan", "apply", "drain",
+            "clients", "block", "unblock", "report",
             "undrain", "reinstate", "enable", "disable", "maintenance", "failover", "hold", "release", "weight", "config", "import", "version",
             "leave", "return", "switchover", "certificates", "cluster", "confirm", "history", "rollback", "server",
             "reload", "takeover", "backup", "restore"}

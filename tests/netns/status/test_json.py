@@ -32,14 +32,14 @@ routes = [{{ servers = ["127.0.0.1:9", "127.0.0.1:10"] }}]
 # Every command, with its arguments.
 READS = {"status": "", "top": "", "services": "", "servers": "", "routers": "", "checks": "", "certificates": "", "version": "",
          "trace": "http://example.org/", "doctor": "", "health": "--live", "watch": "--no-follow --last 1", "plan": "", "history": "", "cluster": "",
-         "config check": "lvsd.toml", "import": "table", "events": "--last 1"}
-CHANGES = {"certificates renew": "",
+         "config check": "lvsd.toml", "import": "table", "events": "--last 1", "clients": ""}
+CHANGES = {"certificates renew": "", "block": "203.0.113.7", "unblock": "203.0.113.7", "report": "",
            "apply": "", "confirm": "", "rollback": "", "drain": SERVER, "undrain": SERVER, "enable": SERVER, "disable": SERVER,
            "maintenance": SERVER, "weight": f"{SERVER} 5", "server add": ADDED, "server remove": ADDED, "failover": "", "hold": "",
            "release": "", "leave": "--force", "return": "", "switchover": "", "cluster init": "", "cluster join": "none",
            "cluster remove": "none", "cluster rekey": "", "config new": "new.toml", "reload": "", "takeover": "--force",
            "backup": "a.tgz", "restore": "a.tgz", "reinstate": SERVER}
-WITHOUT_LVSD = {"version", "doctor", "config check", "config new", "import", "backup", "restore"}
+WITHOUT_LVSD = {"version", "doctor", "config check", "config new", "import", "backup", "restore", "report"}
 
 
 def commands(*group) -> set[str]:

@@ -10,6 +10,7 @@ import shutil
 import socket
 import socketserver
 import subprocess
+import tarfile
 import tempfile
 import threading
 
@@ -162,6 +163,14 @@ class Onlooker:
     def processes(self) -> str:
         return self.run("cat", *(f"/proc/{pid}/{file}" for pid in self.node.pids() for file in ("cmdline", "environ")))
 
+    def report(self) -> dict:
+        """The files of `lvsctl report`, which root makes for strangers."""
+        path = self.folder / "report.tar.gz"
+        path.unlink(missing_ok=True)
+        self.director.lvsctl("report", path, *(() if self.director.status() else ("--config", self.director.config, "--state-dir", self.director.state)))
+        with tarfile.open(path) as archive:
+            return {os.path.basename(each.name): archive.extractfile(each).read().decode() for each in archive}
+
     def assert_no_secret(self, *commands):
         call = functools.partial(self.run, "busctl", "--system", "call", NAME, BASE)
         sources = {  # each with a word that shows that it has answered
@@ -174,6 +183,7 @@ class Onlooker:
             "metrics": (self.run("curl", "-s", "http://127.0.0.1:9650/metrics"), "lvsd_"),
             "files": (self.run("find", self.folder / "run", self.folder / "state", "-print", "-type", "f", "-exec", "cat", "{}", "+"),
                       "lvsd.sock"),
+            "report": ("".join(self.report().values()), "vrid = 51"),
             "processes": (self.processes(), "--state-dir"),
             "cluster link": (self.cluster_link(), ""),
             **{command: (self.lvsctl(*command.split()), "\n") for command in commands}}
@@ -213,6 +223,27 @@ def test_valid_secrets_stay_hidden(onlooker):
              DEADLINE, "the checks hide the echoes")
     for_root = director.lvsctl("plan", check=False).stdout
     assert f'path: "/{MARK}a' in for_root and "password: (hidden) -> (hidden)" in for_root
+
+
+def test_a_user_without_rights_neither_lists_nor_blocks_clients(onlooker):
+    for words in (["clients"], ["block", "203.0.113.7"], ["unblock", "203.0.113.7"]):
+        assert "root" in onlooker.lvsctl(*words)
+    assert not onlooker.director.json("clients")["blocked"]
+
+
+def test_a_report_needs_no_lvsd_and_has_no_key(onlooker):
+    director = onlooker.director
+    director.accept(file_with(valid_secrets("a")))
+    token = director.invitation()[1].strip()
+    running = onlooker.report()
+    assert json.loads(running["status.json"])["routers"] and "reload" in running["events.txt"] and "eth0" in running["network.txt"]
+    director.stop()
+    director.config.write_text(f'password = t{MARK}')
+    stopped = onlooker.report()
+    assert "password = (hidden)" in stopped["config.txt"] and "lvsd.toml:1:" in stopped["check.txt"] and "cannot reach" in stopped["status.txt"]
+    whole = "".join([*running.values(), *stopped.values()])
+    assert not [secret for secret in (MARK, token, (director.state / "cluster.key").read_text().strip()) if secret in whole]
+    assert "exists" in director.refusal("report", director.config)
 
 
 def test_errors_quote_no_value(onlooker):

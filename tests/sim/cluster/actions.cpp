@@ -351,6 +351,7 @@ void World::lose_power(Host& host) {
     host.requests.clear();
     host.sync_daemons.clear();
     host.has_sysctl = false;
+    host.blocked = {};
     host.exports = {};
     host.routers.clear();
     host.trackers.clear();

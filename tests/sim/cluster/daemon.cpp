@@ -60,7 +60,7 @@ Daemon::Daemon(World& world, Host& host)
     sync_daemons_ = handoff.sync_daemons;
     sysctls_ = handoff.sysctls;
     totals_ = [this](const std::string& service, std::uint64_t part) { return count_requests(service, part); };
-    loop_.emplace(*director_, Drivers{*this, *this, *this, proxy_, *this, *this, *this, *this, *this});
+    loop_.emplace(*director_, Drivers{*this, *this, *this, proxy_, proxy_, *this, *this, *this, *this, *this});
     wake();
 }
 

@@ -61,6 +61,8 @@ public:
                 if (auto failure = attempt_apart(history, with_transcript_); !failure.empty()) return failure;
         if (seed_ % 32 == 5)
             if (auto failure = attempt_apart(&World::run_timeline, with_transcript_); !failure.empty()) return failure;
+        if (seed_ % 16 == 5)
+            if (auto failure = attempt_apart(&World::run_blocks, with_transcript_); !failure.empty()) return failure;
         if (seed_ % kWatchEvery == 2)
             if (auto failure = attempt_apart(refuse_watch, with_transcript_); !failure.empty()) return failure;
         if (!with_transcript_) return attempt(actions_, false);

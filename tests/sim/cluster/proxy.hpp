@@ -21,7 +21,7 @@ struct Host;
 
 void add_special_routes(model::VirtualService& service);  // routes.cpp
 
-class Proxy final : public director::ProxyDrivers {
+class Proxy final : public director::ProxyDrivers, public director::ClientDrivers {
 public:
     Proxy(World& world, Host& host) : world_(world), host_(host) {}
 
@@ -47,6 +47,11 @@ public:
     [[nodiscard]] std::uint64_t count(const std::string& service, std::uint64_t server) const;
     using Services = std::map<std::uint32_t, std::shared_ptr<proxy::ServiceState>>;  // by id
     [[nodiscard]] const Services& services() const { return services_; }
+
+    // blocks.cpp
+    void reconcile_blocks(const ipvs::BlockedClients& blocked) override;
+    void remove_blocks() override;
+    void carry_out(const director::CountClients& count) override;
 
     // moves.cpp
     void set_moves(const proxy::Moves& moves) override;

@@ -175,6 +175,7 @@ struct Host {
     [[nodiscard]] bool had_refusal() const { return !once_refused.empty(); }
     announce::Exports exports;
     preflight::Obstacles obstacles, once_blocked;
+    ipvs::BlockedClients blocked;  // also in the memory of lvsd-proxy
 
     // The requests in progress in lvsd-proxy, by service and server: the number of the start that has accepted them.
     std::map<std::pair<ipvs::ServiceKey, Endpoint>, std::uint64_t> requests;
@@ -503,6 +504,9 @@ public:
     // moves.cpp
     void check_drained(Host& host, const Router& router);
     void check_move(Host& host, const Router& router, const vrrp::StateChanged& change);
+
+    // blocks.cpp
+    void run_blocks();  // in place of run()
 
     // networks.cpp
     void run_cuts();  // in place of run()

@@ -147,6 +147,31 @@ access_log_file = "/var/log/lvsd/site.log"
     assert set(run("ps", "-o", "user:20=", "-C", "lvsd-proxy").stdout.split()) == {"lvsd-proxy"}
 
 
+def test_requests_push_no_event_out_of_the_journal_and_a_report_has_only_its_events(service, tmp_path):
+    limit = Path("/run/systemd/system/lvsd.service.d/limit.conf")
+    limit.parent.mkdir(exist_ok=True)
+    limit.write_text("[Service]\nLogRateLimitIntervalSec=1h\nLogRateLimitBurst=50\n")
+    CONFIG.write_text(GOOD + "".join(f'[virtual_service.s{port}]\naddress = "127.0.0.1:{port}"\nroutes = [{{ respond = 200 }}]\naccess_log = "text"\n'
+                                     for port in (82, 83)) + 'access_log_file = "/absent/a.log"\n')
+    try:
+        run("systemctl", "daemon-reload")
+        run("systemctl", "restart", "lvsd")
+        run("curl", "-sf", "127.0.0.1:{82,83}/zqxj[1-400]")
+        wait_for(lambda: "/zqxj400" in Path("/var/log/lvsd/access.log").read_text(), 20, "the file has the requests")
+        CONFIG.write_text("zqxj = 1\nzqxj = 2\n")
+        run("systemctl", "reload", "lvsd", check=False)
+        run("lvsctl", "block", "203.0.113.7", "--for", "1s")
+        told = wait_for(lambda: "no longer blocked" in (text := run("journalctl", "-u", "lvsd").stdout) and text, 20, "the journal has the event")
+        assert 0 < told.count("/zqxj") < 400 and re.search(r"lvsd.toml:2:.*zqxj", told)
+        run("lvsctl", "report", tmp_path / "a.tgz")
+        assert "zqxj" not in run("tar", "-xOf", tmp_path / "a.tgz").stdout
+        journal = run("tar", "-xOf", tmp_path / "a.tgz", "lvsd-report/journal.txt").stdout
+        assert "203.0.113.7 is blocked" in journal and "Started" in journal and "reload-refused: (hidden)" in journal
+    finally:
+        limit.unlink()
+        run("systemctl", "daemon-reload")
+
+
 def test_the_files_of_an_apply_on_another_member_are_written_within_the_unit(service):
     """The other member has the same network, another port, and no virtual router."""
     folder = Path("/run/lvsd-other")  # everybody can read it; a text from a private folder would get mode 0600

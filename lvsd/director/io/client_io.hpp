@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The driver of `lvsctl block` and `lvsctl clients`, for both IPVS and lvsd-proxy. A failure of nftables is an alert. It is
+// no failed self-check, because all directors would give way at once.
+//
+// Owner: the main loop. Thread: the loop; another thread reads the kernel's list of connections.
+#pragma once
+
+#include "ipvs/io/nft_table.hpp"
+#include "lvsd/director/io/callbacks.hpp"
+#include "lvsd/director/loop/drivers.hpp"
+#include "lvsd/proxy/io/manager.hpp"
+#include "lvsd/state/problems.hpp"
+
+namespace lvs::director {
+
+class ClientIo final : public ClientDrivers {
+public:
+    ClientIo(asio::io_context& loop, proxy::ProxyManager& proxy, LoopCallbacks callbacks);
+
+    void reconcile_blocks(const ipvs::BlockedClients& blocked) override;
+    void remove_blocks() override { table_.remove(); }
+    void carry_out(const CountClients& count) override;
+    void add_problems(state::Problems& out) const { add_error(out, state::Cause::block, table_.error()); }
+
+private:
+    void on_table(ipvs::NftTable::News news) const;
+
+    proxy::ProxyManager& proxy_;
+    LoopCallbacks callbacks_;
+    ipvs::NftTable table_;
+    BlockingWorker reader_;
+};
+
+}  // namespace lvs::director
