@@ -12,7 +12,7 @@ lvsd_ready_timeout: 60
 
 # Package files on the control node. If there are none, apt installs lvsd_packages.
 lvsd_debs: []
-# A name with a version, such as lvsd=1.0.0~rc1-1+deb12, upgrades to that version.
+# A name with a version, such as lvsd=1.0.0-1+deb12, upgrades to that version.
 lvsd_packages: [lvsd]
 # A line for /etc/apt/sources.list.d/lvsd.list, unless apt knows the repository already.
 lvsd_apt_source: ""
