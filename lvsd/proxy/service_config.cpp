@@ -28,15 +28,19 @@ std::uint64_t key_of(const model::ServerTls& tls) {
 }
 
 // An error page has a body of its own, and caches must not store it for as long as the content of the route.
+// A cookie may be the proof of a login, and the client of an error may have passed no rule.
+bool is_only_for_content(std::string_view line) {
+    const auto name = line.substr(0, line.find(':'));
+    for (const auto* each : {"content-type", "content-encoding", "content-disposition", "expires", "set-cookie"})
+        if (http::is_same(name, each)) return true;
+    for (const auto* each : {"cache-control", "cdn-cache-control", "surrogate-control"})
+        if (http::is_same(name, each)) return !line.contains("no-store") && !line.contains("no-cache");
+    return false;
+}
+
 model::HeaderRules for_errors(model::HeaderRules rules) {
-    const auto describes_content = [](std::string_view line) {
-        const auto name = line.substr(0, line.find(':'));
-        for (const auto* each : {"content-type", "content-encoding", "content-disposition", "expires"})
-            if (http::is_same(name, each)) return true;
-        return http::is_same(name, "cache-control") && !line.contains("no-store") && !line.contains("no-cache");
-    };
-    std::erase_if(rules.set, describes_content);
-    std::erase_if(rules.add, describes_content);
+    std::erase_if(rules.set, is_only_for_content);
+    std::erase_if(rules.add, is_only_for_content);
     return rules;
 }
 
