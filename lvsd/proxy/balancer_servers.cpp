@@ -47,6 +47,7 @@ ProxyProtocol header_version(const Stream& stream) {
 // Whether a request whose server has failed may try one now. With `retry = false` it must wait for the same one.
 bool may_try_again(const Stream& stream) {
     const auto& attempts = stream.attempts();
+    if (!attempts.was_unread() && attempts.failures() >= kMaxTries) return false;  // it may be what crashes them
     return attempts.failures() <= stream.route().settings.retries.value_or(kMaxTries - 1) &&
            stream.pool().config().scheduling.retries;
 }
