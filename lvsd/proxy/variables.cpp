@@ -14,6 +14,7 @@ namespace {
 std::string header_value(const http::Head* head, std::string_view name) {
     std::string out;
     if (head == nullptr) return out;
+    if (http::is_same(name, "host")) return head->authority;  // conditions see it with and without its port
     for (const auto& value : values_of_field(*head, name))
         http::append(out, {out.empty() ? "" : ", ", value});
     return out;
