@@ -145,6 +145,8 @@ void Stream::on_server_lost(const Loss& loss) {
 }
 
 void Stream::on_no_server(std::string_view reason) {
+    // With 503, anybody who guesses passwords could make the route count as failing.
+    if (awaits_login()) return respond({.status = 429, .reason = reason});
     const auto& page = config_->settings.maintenance_page;
     const int status = attempts_.final_status();
     if (attempts_.failed().empty()) access_.reason = reason;

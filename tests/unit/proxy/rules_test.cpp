@@ -236,7 +236,7 @@ TEST(Passwords, are_checked_in_turns_and_once_and_delay_nobody_else) {
     for (auto* each : {guesses[0], guesses[1], stranger})
         EXPECT_THAT(each->take(), testing::StartsWith("HTTP/1.1 401"));
     site.pass(5s);
-    EXPECT_THAT(guesses[3]->take(), testing::StartsWith("HTTP/1.1 503"));
+    EXPECT_THAT(guesses[3]->take(), testing::StartsWith("HTTP/1.1 429"));
     EXPECT_FALSE(site.balancer.has_queue());
 }
 
