@@ -21,7 +21,8 @@ struct Keywords {
 };
 
 constexpr bool kLook = true, kNote = false;
-constexpr std::string_view kProcess = "for keepalived's own processes, files and log; lvsd has its systemd unit";
+constexpr std::string_view kProcess =
+    "for keepalived's own processes, files and log; lvsd leaves that to its service manager";
 constexpr std::string_view kGarp = "lvsd announces addresses by garp_repeat, garp_refresh and garp_rate";
 constexpr std::string_view kAdverts = "lvsd checks and answers adverts as RFC 9568 says";
 constexpr std::string_view kLinkbeat = "lvsd gets the state of links from the kernel";
@@ -81,7 +82,7 @@ constexpr std::array kKeywords = std::to_array<Keywords>({
      "lvsd makes a service for each address of a group, not one for a firewall mark"},
     {Block::globals, "vmac_prefix vmac_addr_prefix", kLook,
      "lvsd names its devices vrrp4.VRID.N and vrrp6.VRID.N; change firewall rules that have the old names"},
-    {Block::globals, "reload_time_file reload_repeat", kLook, "let a systemd timer run systemctl reload lvsd"},
+    {Block::globals, "reload_time_file reload_repeat", kLook, "let a timer or cron run `lvsctl apply --local`"},
     {Block::globals, "lvs_flush lvs_flush_on_stop lvs_flush_onstop", kLook,
      "lvsd removes only the IPVS entries that it made", "VS"},
     {Block::globals, "vrrp_notify_priority_changes", kLook, kPriorities},

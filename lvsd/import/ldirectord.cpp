@@ -71,9 +71,10 @@ Settings settings_of(const std::vector<Statement>& lines, const Scope& scope) {
     for (const auto& line : lines) {
         const auto& key = line.keyword();
         if (is_among(key, kProcessKeys))
-            scope.drop(line, false,
-                       fmt::format(
-                           "{}: for ldirectord's own process; lvsd has its systemd unit, and reloads on request", key));
+            scope.drop(
+                line, false,
+                fmt::format("{}: for ldirectord's own process; lvsd has a service manager, and reloads on request",
+                            key));
         else if (is_among(key, kMailKeys))
             scope.drop(line, false, fmt::format("{}: see mail.md", key));
         else if (key == "emailalert")
