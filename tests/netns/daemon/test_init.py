@@ -89,6 +89,16 @@ def test_the_next_container_cleans_up_even_if_it_cannot_start(node, master):
 
 
 @pytest.mark.full
+def test_a_second_container_takes_nothing_from_the_first(node, master):
+    changes = Changes(node)
+    second = node.run(["lvsd", "--supervise", "--config", master.config, "--socket", master.socket, "--state-dir", master.state], check=False)
+    assert second.returncode == 1
+    master.replace(master.daemon(), signal.SIGKILL)
+    wait_resumed(master)
+    assert changes.removed() == []
+
+
+@pytest.mark.full
 def test_only_a_daemon_that_hangs_is_killed(master):
     master.replace(master.daemon(), signal.SIGSTOP)
     wait_for(lambda: (now := master.status()) and now["daemon"]["started_us"] and now["taken_us"] - now["daemon"]["started_us"] > 33e6,
