@@ -193,7 +193,7 @@ private:
         if (!auth.file.text) return;
         const auto users = parse_users(*auth.file.text);
         if (!users.bad_lines.empty())
-            warn("basic_auth", fmt::format("line {} of {} has no hash of bcrypt, yescrypt or SHA-2, so its user cannot "
+            warn("basic_auth", fmt::format("line {} of {} has no password hash that lvsd accepts, so its user cannot "
                                            "log in ({} in all); set the password with `htpasswd -B`",
                                            users.bad_lines.front(), in_quotes(auth.file.path), users.bad_lines.size()));
         else if (users.hashes.empty() && auth.users.empty())

@@ -42,11 +42,11 @@ void read_header_variable(std::string_view text, Template::Part& part) {
     }
 }
 
-// The methods of crypt(5) that read more than 8 characters and have a salt.
+// The methods of crypt(5) and htpasswd(1) that read more than 8 characters and have a salt.
 bool is_password_hash(std::string_view hash) {
     constexpr std::size_t kShortest = 26;
-    constexpr std::array<std::string_view, 9> kMethods{"$2y$", "$2b$", "$2a$", "$y$", "$gy$",
-                                                       "$7$",  "$6$",  "$5$",  "$1$"};
+    constexpr std::array<std::string_view, 10> kMethods{"$2y$", "$2b$", "$2a$", "$y$", "$gy$",
+                                                        "$7$",  "$6$",  "$5$",  "$1$", "$apr1$"};
     const auto is_used = [hash](std::string_view method) { return hash.starts_with(method); };
     return hash.size() >= kShortest && std::ranges::any_of(kMethods, is_used);
 }

@@ -34,8 +34,9 @@ void read_users(std::span<const Statement> section, File& file) {
         const bool is_plain = !plain.empty() && file.options.hash_password;
         const auto entry =
             line.peek() + ':' + (is_plain ? file.options.hash_password(plain) : user_option(line, "password"));
-        if (!model::parse_users(entry).hashes.contains(line.peek())) {
-            file.scope.warn(line.place, fmt::format("lvsd does not take this hash, so the user cannot log in; add the "
+        // HAProxy lets no user with $apr1$ in.
+        if (!model::parse_users(entry).hashes.contains(line.peek()) || entry.contains(":$apr1$")) {
+            file.scope.warn(line.place, fmt::format("this hash is not supported, so the user cannot log in; add the "
                                                     "output of `htpasswd -nB {}` to `basic_auth_users`",
                                                     line.peek()));
             continue;

@@ -130,7 +130,7 @@ def test_passwords_of_htpasswd(site):
         return subprocess.check_output(["htpasswd", "-nb", method, user, "pä:ss"], text=True).strip() + "\n"
 
     users = site.folder / "users"
-    users.write_text(line("-B", "ann") + line("-5", "bo") + line("-m", "old") + "yes:$y$j9T$abcd$AI3HZP9PzsLqNn6A6uUAlrX44Zjb3w/H5TcvbO4sby8\n")
+    users.write_text(line("-B", "ann") + line("-5", "bo") + line("-s", "old") + "yes:$y$j9T$abcd$AI3HZP9PzsLqNn6A6uUAlrX44Zjb3w/H5TcvbO4sby8\n")
     keys = f'routes = [{{ servers = ["@8080"], basic_auth = "{users}" }}, {{ path = "/own", respond = 204, basic_auth = "{users}" }}]'
     director = site.run(keys)
     assert "line 3 of" in director.log()
@@ -148,6 +148,47 @@ def test_passwords_of_htpasswd(site):
         assert link.getresponse().read() == b"8080 "
         waiting = [site.send("/who", login("slow:a")) for _ in range(8)]
     assert waiting
+
+
+def test_the_default_hash_of_htpasswd(site):
+    passwords = {f"u{size}": "ä" * (size // 2) + "x" * (size % 2) for size in (0, 1, 15, 16, 17, 32, 70, 255)}
+    lines = [subprocess.check_output(["htpasswd", "-nb", *each], text=True).strip() for each in passwords.items()]
+    lines.append("short:" + subprocess.check_output(["openssl", "passwd", "-apr1", "-salt", "a", "b"], text=True).strip())
+    assert all("$apr1$" in line for line in lines)
+    site.run(f'routes = [{{ servers = ["@8080"], basic_auth_users = {lines} }}]')
+    for user, password in {**passwords, "short": "b"}.items():
+        assert [site.get("/who", login(f"{user}:{each}")).status for each in (password + "x", password)] == [401, 200]
+
+
+def test_a_guess_that_waits_too_long_is_no_failure_of_the_route(site):
+    site.run(f'queue_timeout = "1s"\nroutes = [{{ servers = ["@8080"], basic_auth_users = ["slow:$2y$25${"e" * 53}"] }}]')
+    assert site.get("/who", login("slow:a")).status == 429
+
+
+def test_a_refused_client_gets_no_cookie_and_nothing_that_a_cdn_would_store(site):
+    user = subprocess.check_output(["htpasswd", "-nbB", "ann", "a"], text=True).strip()
+    site.run(f"""add_response_headers = ["Set-Cookie: pass=secret", "CDN-Cache-Control: max-age=9", "Surrogate-Control: max-age=9", "A: b"]
+        routes = [{{ servers = ["@8080"], basic_auth_users = ["{user}"] }}, {{ path = "/in", servers = ["@8080"], allow = ["10.0.0.0/8"] }}]""")
+    assert site.get("/who", login("ann:a")).headers["Set-Cookie"] == "pass=secret"
+    for status, each in ((401, site.get("/who")), (401, site.get("/who", login("ann:b"))), (403, site.get("/in")), (400, site.get("/%00"))):
+        assert (each.status, each.headers["A"]) == (status, "b")
+        assert "secret" not in str(each.headers) and "max-age" not in str(each.headers)
+
+
+def test_the_variable_for_host_has_one_value(site):
+    site.run('routes = [{ servers = ["@8080"], set_response_headers = ["A: ${header:Host} ${header_last:host}"] }]')
+    assert "a: b:80 b:80" in site.curl("-i", "--http2-prior-knowledge", "-H", "Host: b:80", "http://127.0.0.1/who").splitlines()
+
+
+@pytest.mark.parametrize("method, readers", [("GET", 3), ("POST", 1)])
+def test_retries_do_not_take_a_deadly_request_to_every_server(site, method, readers):
+    listener = site.listen()
+    site.run(f"retries = 20\nroutes = [{{ servers = {[f'127.0.0.{n}:9000' for n in range(2, 9)]} }}]")
+    link, seen = site.send("/", method=method), []
+    while link not in select.select([link, listener], [], [], 30)[0]:
+        with listener.accept()[0] as server:
+            seen.append(server.recv(4096))
+    assert (link.recv(12), len(seen)) == (b"HTTP/1.1 502", readers)
 
 
 def test_monitor_and_servers_up_follow_the_checks(site):
