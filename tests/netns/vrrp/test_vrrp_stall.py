@@ -89,6 +89,7 @@ def test_a_stalled_master_leaves_the_next_one_alone_without_preemption(cluster):
     wait_for(lambda: ("backup", "started") in states(second), 10, "the second listens")
     stall(first, d2, second)
     alone(d2, d1)
+    wait_for(lambda: ("backup", "stalled") in states(first), 10, "the first reports its step")  # the address goes before that
     assert states(first)[-1][0] == "backup" and len(states(second)) == 2, "nobody moved after that"
 
 
