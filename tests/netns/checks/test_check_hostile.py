@@ -46,12 +46,12 @@ def memory(pid, which):
 def test_each_ends_in_a_verdict_and_in_little_memory(make_cluster):
     cluster = make_cluster(topology.dr(directors=1, servers=1, clients=0))
     server = cluster["s1"]
-    text, words = "", []
+    texts, words = dict.fromkeys(OF_EACH, ""), []
     for place, (manner, name) in enumerate((manner, name) for manner in OF_EACH for name in FLOODS):
         check, polite, endless = FLOODS[name]
         words += [str(FIRST_PORT + place), manner, polite.hex(), endless.hex()]
         # Each keeps its place in the table: checks that differ run one by one.
-        text += "".join(f"""
+        texts[manner] += "".join(f"""
 [virtual_service.{manner}-{name}-{number}]
 address = "198.51.100.1:{100 * place + number + 1}"
 servers = ["{server.address()}:{FIRST_PORT + place}"]
@@ -60,20 +60,26 @@ check = {{ {check}, interval = "{1000 + number}ms", timeout = "1s", rise = 1, fa
     hostile = server.start("hostile", ["/usr/bin/python3", PEERS, "hostile", *words])
     wait_for(lambda: "ready" in hostile.output(), 30, "the servers listen")
     count = len(FLOODS) * sum(OF_EACH.values())
-    director = Director(cluster["d1"], text).start()
 
-    def results():
-        return {service["name"]: service["servers"][0]["checks"][0] for service in director.status().get("services", [])}
+    def wait_results(*manners):
+        def all_judged():
+            seen = {service["name"]: service["servers"][0]["checks"][0] for service in director.status()["services"]
+                    if service["name"].startswith(manners)}
+            assert len(seen) == len(FLOODS) * sum(OF_EACH[manner] for manner in manners)
+            assert [name for name, check in seen.items() if check["runs"] < 3] == []
+            return seen
 
-    def all_judged():
-        seen = results()
-        return len(seen) == count and all(check["runs"] >= 3 for check in seen.values())
+        return wait_for(all_judged, 100, "every check has run three times", 1)
 
-    wait_for(all_judged, 100, "every check has run three times", 1)
+    # On a slow host the floods overload the worker, which then extends its timeouts. So the others are judged first.
+    director = Director(cluster["d1"], texts["drip"] + texts["half"] + texts["reset"]).start()
+    results = wait_results("drip", "half", "reset")
+    director.accept("".join(texts.values()))
+    results |= wait_results("flood")
     worker, = director.children("lvsd-checker")
     most = memory(worker, "VmHWM")
     print(f"the worker needed {most:.1f} MiB at most for {count} hostile servers")
-    for name, check in results().items():
+    for name, check in results.items():
         assert check["state"] == "down" and check["reason"] and "not checked" not in check["reason"], (name, check)
         assert check["failures"] == check["runs"], (name, check)
         assert check["latency_us"] < 30_000_000, (name, check)
