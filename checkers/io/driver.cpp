@@ -54,6 +54,17 @@ std::uint64_t tag_of(std::uint32_t slot, std::uint32_t run, std::uint8_t part) {
     return std::uint64_t{run} << 32U | std::uint64_t{part} << 24U | slot;
 }
 
+// Adds the sockets of a run to `epoll`. False: the kernel has no memory for that.
+bool add_to_epoll(const Fd& epoll, const Run& run, CheckId id, std::uint32_t run_number) {
+    for (std::uint8_t part = 0; part < run.parts(); ++part) {
+        epoll_event event{.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data = {}};
+        event.data.u64 = tag_of(static_cast<std::uint32_t>(id), run_number, part);
+        const int fd = run.descriptor(part);
+        if (fd >= 0 && epoll_ctl(epoll.get(), EPOLL_CTL_ADD, fd, &event) != 0) return false;
+    }
+    return true;
+}
+
 // The runner enforces the timeout of a command. The driver waits this much longer, in case the runner does not answer.
 constexpr Duration kRunnerMargin = std::chrono::seconds(2);
 
@@ -284,16 +295,10 @@ void Driver::start(Check& check, Time now, Fd made) {
         finish(check, *std::move(verdict), now);
         return;
     }
-    const auto slot = static_cast<std::uint32_t>(check.id);
-    for (std::uint8_t part = 0; part < check.run->parts(); ++part) {
-        epoll_event event{.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data = {}};
-        event.data.u64 = tag_of(slot, check.run_number, part);
-        const int fd = check.run->descriptor(part);
-        if (fd < 0 || epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, fd, &event) == 0) continue;
+    if (add_to_epoll(epoll_, *check.run, check.id, check.run_number))
+        timers_.set(static_cast<std::uint32_t>(check.id), now + check.timeout);
+    else
         finish(check, Verdict::skipped("not checked: no memory left in the kernel"), now);
-        return;
-    }
-    timers_.set(slot, now + check.timeout);
 }
 
 void Driver::finish(Check& check, Verdict verdict, Time now) {
@@ -338,9 +343,7 @@ void Driver::carry_out(Check& check, Watch::Action action, Time now) {
     idle.connection = std::make_unique<SocketRun>(idle_plan(), check.target, 0);
     if (const auto verdict = idle.connection->open(check.target, check.binding.get(), {}))
         return end_idle(check, *verdict, now);
-    epoll_event event{.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data = {}};
-    event.data.u64 = tag_of(static_cast<std::uint32_t>(check.id), idle.run_number, 0);
-    if (epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, idle.connection->descriptor(0), &event) != 0)
+    if (!add_to_epoll(epoll_, *idle.connection, check.id, idle.run_number))
         end_idle(check, Verdict::skipped("no memory"), now);
 }
 
