@@ -45,7 +45,8 @@ struct View {
     bool has_put = false;
     std::int64_t revision = 0;
     std::vector<Record> records{};
-    bool is_full = false;  // etcd renews leases and answers reads, but would refuse a write
+    bool is_full = false;       // etcd renews leases and answers reads, but would refuse a write
+    bool is_read_only = false;  // the same, because the user lacks the permission
 };
 
 // The driver answers each Request once, within kTimeout. A request that has failed may still take effect later.

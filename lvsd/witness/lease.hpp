@@ -30,6 +30,7 @@ public:
     [[nodiscard]] Time answered() const { return answered_; }              // the stamp of the last request that worked
     [[nodiscard]] const std::string& failure() const { return failure_; }  // why the last request failed, or empty
     [[nodiscard]] bool is_etcd_full() const { return view_.is_full; }
+    [[nodiscard]] bool is_read_only() const { return view_.is_read_only; }
 
 private:
     [[nodiscard]] const Record* own_record() const;

@@ -159,10 +159,11 @@ std::string WitnessAgent::why_no_promise(Time now) const {
 
 std::string WitnessAgent::why_no_lease(Time now) const {
     const auto& lease = arbiter_->lease();
-    if (now < std::max(begun_, lease.answered()) + witness::kRecent)
-        return lease.is_etcd_full() ? "etcd is full (alarm NOSPACE); compact and defragment it, then disarm the alarm"
-                                    : "";
-    return lease.failure().empty() ? "etcd answers too slowly" : lease.failure();
+    if (now >= std::max(begun_, lease.answered()) + witness::kRecent)
+        return lease.failure().empty() ? "etcd answers too slowly" : lease.failure();
+    if (lease.is_etcd_full()) return "etcd is full (alarm NOSPACE); compact and defragment it, then disarm the alarm";
+    if (lease.is_read_only()) return "lvsd's user in etcd may only read; grant its role `readwrite` for the prefix";
+    return {};
 }
 
 std::vector<IpAddress> WitnessAgent::unserved(Time now, Duration at_least) const {

@@ -129,6 +129,11 @@ Call status_call() {
     return {"/v3/maintenance/status", "{}"};
 }
 
+Call empty_write_call(const std::string& prefix) {
+    return {"/v3/kv/deleterange",
+            json::serialize(with_one("key", json::string(to_base64(folder_of(prefix) + "none"))))};
+}
+
 Call transaction_call(const std::string& prefix, const Request& request, LeaseId lease) {
     auto end = folder_of(prefix);
     ++end.back();

@@ -28,6 +28,8 @@ struct Call {
 [[nodiscard]] Call renew_call(LeaseId lease);
 [[nodiscard]] Call revoke_call(LeaseId lease);
 [[nodiscard]] Call status_call();
+// Deletes a key that no director has. That needs the permission to write, and makes no new revision.
+[[nodiscard]] Call empty_write_call(const std::string& prefix);
 // Step 2 of the request. Without `put` it only reads, and etcd writes nothing to its log.
 [[nodiscard]] Call transaction_call(const std::string& prefix, const Request& request, LeaseId lease);
 
@@ -44,6 +46,7 @@ struct Reply {
 
 // A response with another status than 200.
 struct Refusal {
+    static constexpr std::int64_t kPermissionDenied = 7;
     static constexpr std::int64_t kFailedPrecondition = 9;  // to a login: authentication is not enabled
     std::int64_t code = 0;                                  // the gRPC status
     std::string message{};

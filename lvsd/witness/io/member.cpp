@@ -52,6 +52,18 @@ void Member::read_status() {
     if (!response) return connection_.close();
     const auto status = reply_in(response, settings_.prefix);
     is_full_ = status && status->view.is_full;
+    test_permission();
+}
+
+// The test costs etcd an entry in its log, so it is left out where etcd has no users.
+void Member::test_permission() {
+    if (token_.value_or("").empty()) {
+        is_read_only_ = false;
+        return;
+    }
+    const auto response = connection_.post(address_, empty_write_call(settings_.prefix), *token_, deadline_);
+    if (!response) return connection_.close();
+    is_read_only_ = response->status != kOk && parse_refusal(response->body).code == Refusal::kPermissionDenied;
 }
 
 OrReason<Reply> Member::exchange(const Request& request) {
@@ -70,6 +82,7 @@ OrReason<Reply> Member::exchange(const Request& request) {
     out->view.ttl = lease->view.ttl;
     read_status();
     out->view.is_full = is_full_;
+    out->view.is_read_only = is_read_only_;
     return out;
 }
 

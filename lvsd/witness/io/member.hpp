@@ -29,6 +29,7 @@ private:
     [[nodiscard]] OrReason<void> log_in();
     [[nodiscard]] OrReason<Reply> ask(const Call& call);
     void read_status();
+    void test_permission();
     [[nodiscard]] OrReason<Reply> exchange(const Request& request);
     [[nodiscard]] OrReason<Reply> carry_out(const Job& job);
 
@@ -40,7 +41,7 @@ private:
     std::optional<std::string> token_;  // empty: etcd wants none
     std::string last_failure_;          // it stands until `next_login_`
     Time next_login_{}, next_status_{};
-    bool is_full_ = false;
+    bool is_full_ = false, is_read_only_ = false;
 };
 
 }  // namespace lvs::witness

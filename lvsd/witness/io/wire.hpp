@@ -13,7 +13,7 @@
 
 namespace lvs::witness::wire {
 
-inline constexpr std::uint32_t kVersion = 1;
+inline constexpr std::uint32_t kVersion = 2;
 inline constexpr std::size_t kMaxCommand = 128'000;  // bytes; the settings have three files of 32 KiB
 inline constexpr std::size_t kMaxReport = 96'000;    // bytes
 inline constexpr std::size_t kMaxText = 500;         // bytes of a name or a reason

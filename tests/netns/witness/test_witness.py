@@ -471,6 +471,25 @@ def test_a_preemption_that_fails_is_not_repeated_at_once(rig):
 
 
 @full
+def test_a_role_that_may_only_read_is_an_alert_before_a_failover_needs_it(rig):
+    def grant(permission):
+        rig.etcd.ctl("role", "grant-permission", "lvsd", "--prefix", permission, "/lvsd/")
+
+    rig.etcd.start().wait().enable_auth()
+    first, second = rig.start(rig.config(keys=rig.etcd.login_keys()))
+    revision = rig.etcd.status()["header"]["revision"]
+    grant("read")
+    assert "may only read" in wait_alert(first, "witness") and "may only read" in wait_alert(second, "witness")
+    grant("readwrite")
+    rig.wait_calm()
+    assert rig.etcd.status()["header"]["revision"] == revision
+    grant("read")
+    wait_alert(first, "witness")
+    second.stop()
+    rig.assert_unmoved()  # the master keeps its lease
+
+
+@full
 def test_a_full_etcd_is_an_alert_before_a_failover_needs_it(rig):
     rig.etcd.command += ["--quota-backend-bytes", "200000"]
     first, second = rig.start()
