@@ -102,9 +102,9 @@ bool Mastership::is_on() const {
 }
 
 std::uint64_t Mastership::sources() const {
-    return routers_.generation + reach_.generation + partners_.generation + is_behind_.generation +
-           other_members_.generation + drain_time_.generation + desired_.can_get_grants.generation +
-           desired_.routers.generation;
+    return routers_.generation + reach_.generation + partners_.generation + is_stale_.generation +
+           is_behind_.generation + other_members_.generation + drain_time_.generation +
+           desired_.can_get_grants.generation + desired_.routers.generation;
 }
 
 Deadline Mastership::deadline() const {
@@ -243,9 +243,9 @@ void Mastership::read_routers(Time now, Group& group) const {
     if (group.has_failed_over) own.priority = std::min<std::uint8_t>(own.priority, vrrp::kMaxPenalizedPriority + 1);
     if (now >= group.yielded + peers::kSilence || (own.is_master && !before.first)) own.successor = 0;
     own.misses_adverts = group.overdue != 0;
-    // A master that has just restarted counts as behind only because it has not heard the members yet.
-    const bool is_resuming = own.is_master && now < *begun_ + kFirstListen;
-    own.is_behind = is_behind_.value && !is_resuming;
+    // A master that has served through a restart trusts its configuration until a member shows a newer one.
+    group.has_been_backup |= group.is_read && !own.is_master;
+    own.is_behind = own.is_master && !group.has_been_backup ? is_behind_.value : is_stale_.value;
     own.drain_time = drain_time_.value;
     own.pools = group.health.pools;
     own.unserved = group.health.unserved;

@@ -48,7 +48,8 @@ public:
     void on_routers(RoutersRead read) { routers_.set(std::move(read.routers)); }
     void on_reach(ReachRead read) { reach_.set(std::move(read)); }
     void on_partners(peers::Partners partners);
-    void set_behind(bool is_behind) { is_behind_.set(is_behind); }  // then it does not preempt
+    void set_stale(bool is_stale) { is_stale_.set(is_stale); }      // as in ClusterAgent; then it does not preempt
+    void set_behind(bool is_behind) { is_behind_.set(is_behind); }  // as in ClusterAgent
     void set_other_members(std::size_t count) { other_members_.set(count); }
     void set_drain_time(Duration time) { drain_time_.set(time); }  // above 0, a backup asks before it preempts
 
@@ -89,6 +90,7 @@ private:
         PoolHealth health;
         peers::Stance own;
         bool is_read = false, is_one_way = false, has_failed_over = false;
+        bool has_been_backup = false;  // since this lvsd has started
         vrrp::Adverts adverts = vrrp::Adverts::awaited;
         std::uint64_t overdue = 0;  // bits as in peers::Stance::cuts
         Duration patience{};        // a veto lasts this long after the master's last word
@@ -140,7 +142,7 @@ private:
     Versioned<ReachRead> reach_;
     Versioned<std::vector<peers::Partner>> partners_;
     std::map<cluster::DirectorId, Time> last_seen_;
-    Versioned<bool> is_behind_;
+    Versioned<bool> is_stale_, is_behind_;
     Versioned<std::size_t> other_members_;
     Versioned<Duration> drain_time_;
 

@@ -138,9 +138,11 @@ void ClusterAgent::update_staleness(Time now) {
     const auto* head = history_.head(now);
     if (head != nullptr && runs_head(now)) last_run_ = head->revision.id;
     has_met_member_ |= std::ranges::any_of(members_.value, &cluster::MemberStatus::is_connected);
-    const bool is_unsure = replica_.is_clone() || (!has_met_member_ && !members_.value.empty());
-    const bool is_behind = head == nullptr || (head->revision.id != last_run_ && !members_.value.empty());
-    is_stale_.set(is_unsure || is_behind || std::ranges::any_of(branches_.forks(), &cluster::Fork::is_missing));
+    const bool is_unsure = !has_met_member_ && !members_.value.empty();
+    const bool lacks_head = head == nullptr || (head->revision.id != last_run_ && !members_.value.empty());
+    const bool lacks_fork = std::ranges::any_of(branches_.forks(), &cluster::Fork::is_missing);
+    is_behind_ = lacks_head || lacks_fork || replica_.is_clone();
+    is_stale_.set(is_unsure || is_behind_);
 }
 
 void ClusterAgent::update_history(Time now) {

@@ -53,6 +53,8 @@ public:
     [[nodiscard]] bool has_caught_up(Time now) const;  // with the other members, as far as it can
     // A member has a newer configuration than the one in force, or may have one. The routers then do not preempt.
     [[nodiscard]] const Versioned<bool>& is_stale() const { return is_stale_; }
+    // It is stale for another reason than that it has met no member since its start.
+    [[nodiscard]] bool is_behind() const { return is_behind_; }
     [[nodiscard]] std::size_t other_members() const { return members_.value.size(); }
     [[nodiscard]] bool is_writing(Time now) const;  // files, or it is about to
     [[nodiscard]] bool is_history_stored(Time now) const;
@@ -101,6 +103,7 @@ private:
     std::vector<cluster::Fork> reported_forks_;
     bool has_met_member_ = false;       // since the start
     cluster::RevisionId last_run_ = 0;  // the last head that was in force
+    bool is_behind_ = false;
     Versioned<bool> is_stale_;
     Versioned<std::array<std::uint64_t, 3>> history_read_;  // the sources of the last update_history()
     Store store_;

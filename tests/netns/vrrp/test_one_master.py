@@ -351,6 +351,17 @@ def test_the_director_that_reaches_a_server_serves(site):
 
 
 @full
+def test_a_restarted_master_keeps_its_role_while_the_replication_link_is_down(site):
+    _, d2 = site.start(web() + SERVICE)
+    site.separate("d1.1", "s1.0", network=1)
+    site.wait_master(d2)
+    for network in (0, 1):
+        site.drop("tcp dport 8849", network=network)
+    d2.restart()
+    site.stays(d2, seconds=25)  # longer than the hold-down time of d1
+
+
+@full
 @pytest.mark.parametrize("interval, limit", [("1s", 3.7), ("10ms", 0.1)])
 def test_a_dead_master_is_replaced_as_fast_as_without_a_key(site, interval, limit):
     d1, d2 = site.start(web(interval))
