@@ -23,7 +23,7 @@ from .database import Database
 
 HOST = "www.example.org"
 PORTS = {"NAT": 81, "full NAT": 82, "DR": 80, "UDP": 53, "HTTPS": 443, "HTTP/2": 443, "POST": 443, "Redis": 6379, "slow": 83}
-TTL_S = 12  # of the witness; a restart must fit into it, and the emulated machine starts lvsd slowly
+TTL_S = 12  # The lease of the witness. A restart must fit into it, and the emulated machine starts lvsd slowly
 PATIENCE_S = 120  # the operator waits so long
 NGINX = """daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
 http { log_format write $arg_write; access_log writes.log write if=$arg_write;
