@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "lvsd/config/value.hpp"
+#include "lvsd/model/proxy_values.hpp"
 #include "lvsd/model/tcp_proxy.hpp"
 #include "lvsd/model/weight_zero.hpp"
 
@@ -104,6 +105,23 @@ void each_shared(std::string_view name, const Members& members, const void* obje
         if (access.matters != nullptr && !access.matters(object)) continue;
         const auto value = access.get(object);
         if (value && value != access.get(defaults)) take(name, key.key, std::visit(ValuePrinter{}, *value));
+    }
+}
+
+// The users in the files of `basic_auth`: one that only this director has removed would be back after a failover.
+// Their hashes have a salt, so nobody can guess a password from a digest of them.
+void each_user(std::string_view name, const VirtualService& service, const TakeSetting& take) {
+    std::map<std::string_view, std::string_view> files;
+    const auto add = [&files](const FileText& file) {
+        if (file.text) files.emplace(file.path, *file.text);
+    };
+    add(service.proxy.rules.basic_auth.file);
+    for (const auto& route : service.routes)
+        add(route.rules.basic_auth.file);
+    for (const auto& [path, text] : files) {
+        const auto users = model::parse_users(text);
+        for (const auto& [user, hash] : users.hashes)
+            take(name, "basic_auth", fmt::format("{} {}:{}", path, user, hash));
     }
 }
 
@@ -346,6 +364,7 @@ public:
             take(name, "", "");
             each_shared(name, model::service_members(), &service, &defaults, plain, take);
             each_server(name, service, take);
+            each_user(name, service, take);
             for (const auto& [group_name, group] : groups_of(service))
                 for (const auto& [key, text] : values_of(model::group_members(), group, nullptr, none))
                     take(name, key, fmt::format("{} {}", group_name, text));

@@ -108,6 +108,20 @@ def test_another_configuration_is_named_on_both(cluster):
     assert "peer-config: lb-b has another configuration" in first.log()
 
 
+def test_a_user_that_one_director_has_removed_is_a_difference(cluster):
+    ann, bo = (f"{name}:$2y$05${'x' * 53}\n" for name in ("ann", "bo"))
+    users = cluster["d1"].directory / "users"
+    users.write_text(ann + bo)
+    service = f'[virtual_service.s]\naddress = "{VIP}:80"\nroutes = [{{ respond = 204, basic_auth = "{users}" }}]\n'
+    first, second = start_pair(cluster, more=service)
+    users.write_text(ann)
+    first.accept(first.config.read_text())
+    says(first, "lb-b has another configuration", "basic_auth", deadline=20)
+    users.write_text("# staff\n" + ann)
+    second.accept(second.config.read_text())
+    says(first, "same configuration", deadline=20)
+
+
 def test_a_reload_with_host_names_keeps_the_same_configuration(cluster):
     service = f'[virtual_service.s]\naddress = "{VIP}:80"\nresolve = "start"\nservers = ["localhost:80"]\n'
     first, second = start_pair(cluster, more=service)
