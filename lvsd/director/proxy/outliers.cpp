@@ -158,11 +158,11 @@ struct Outliers::Step {
                                  {{"service", status.config->name}, {"server", to_string(server)}, {"pool", pool}}));
     }
 
-    // Returns whether the route has had requests for its pool. `respond = 503` is the operator's will, and no failure.
+    // Returns whether the route has had requests for its pool. The 503 of `respond` or `monitor` is no failure.
     bool update_route(const model::HttpRoute& route, const HungServers& hung) {
         const auto key = proxy::stats_key(name_of(route));
         auto* part = sample(key);
-        const auto* to = std::get_if<model::ToPool>(&route.action);
+        const auto* to = monitored_servers(route.action) == 0 ? std::get_if<model::ToPool>(&route.action) : nullptr;
         const auto patience = std::max<Duration>(route.settings.timeout / 2, kShortWindow);
         const bool hangs = to != nullptr && hung.has_hung_since(now - patience, status, to->pool);
         if (hangs) part = &parts[key];

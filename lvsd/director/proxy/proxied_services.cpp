@@ -395,7 +395,7 @@ void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_o
         shown.is_failing = outliers.is_failing(config.name, key);
         if (shown.is_failing) shown.failure = failure_of(out, shown, outliers);
         auto share = shown.responses;
-        if (!takes_servers(route)) share.errors = share.recent_errors = 0;
+        if (!takes_servers(route) || shown.monitor != 0) share.errors = share.recent_errors = 0;
         if (is_http) out.responses.add(share);
         const auto* to = std::get_if<model::ToPool>(&route.action);
         if (to == nullptr || to->pool >= status.pools.size()) continue;

@@ -201,6 +201,18 @@ def test_monitor_and_servers_up_follow_the_checks(site):
         assert f"the response is {wanted[1]}" in director.lvsctl("trace", "http://a/2").stdout
 
 
+def test_the_503_of_a_monitor_is_no_failure(site):
+    director = site.run('''routes = [{ name = "broken", servers = ["@1"] },
+        { name = "monitor", path = "/2", monitor = 2, servers = ["@8080", { address = "@8081", weight = 0 }] }]''')
+
+    def failing():
+        assert {site.get(path).status for path in ["/2"] * 20 + ["/"] * 10} == {503}
+        names = [route["name"] for route in director.status()["services"][0]["routes"] if route["failing"]]
+        return "broken" in names and names
+
+    assert wait_for(failing, 40, "the routes are judged") == ["broken"]
+
+
 def test_weight_and_proxy_protocol_of_a_route(site):
     keys = CHECK + """scheduler = "wrr"\nroutes = [{ servers = [{ address = "@8080", weight = 3 }, "@8081"] },
         { path = "/who/b", servers = ["@8080", { address = "@8081", weight = 7 }] }, { path = "/who/c", servers = ["@8082"], proxy_protocol = "v2" }]"""
