@@ -65,6 +65,13 @@ std::string why_it_cannot_start(std::string_view text, const ReadScript& read) {
     return exists ? "" : "its interpreter is missing; install it, or correct this line";
 }
 
+// Whether the line ends inside a list of words, such as `run(["systemctl",` in Python.
+bool is_open_list(std::string_view line) {
+    if (line.contains('#') || (!line.ends_with("\",") && !line.ends_with("',"))) return false;
+    const char first = line[line.find_first_not_of(" \t")];
+    return first == '"' || first == '\'' || first == '[' || line.contains("([");
+}
+
 class ScriptReader {
 public:
     explicit ScriptReader(const ReadScript& read) : read_(read) {}
@@ -74,9 +81,10 @@ public:
         std::string line;
         for (std::size_t number = 1; !text.empty(); ++number) {
             const auto end = std::min(text.find('\n'), text.size());
-            line += text.substr(0, end);
+            const auto part = text.substr(0, end);
+            line += part;
             text.remove_prefix(std::min(end + 1, text.size()));
-            if (line.ends_with('\\') && !text.empty()) {
+            if ((line.ends_with('\\') || is_open_list(part)) && !text.empty()) {
                 line.pop_back();
                 continue;
             }
@@ -135,7 +143,12 @@ private:
         };
         if (!command.contains("xargs") && !command.contains("sudo"))
             words.erase(std::ranges::find_if(words, is_message), words.end());
-        if (std::ranges::any_of(words, [this](auto word) { return means_keepalived(word); })) {
+        const bool takes_pattern = command.contains("pkill ") || command.contains("pgrep ");
+        const auto is_target = [this, takes_pattern](std::string_view word) {
+            const bool is_beginning = word.starts_with("keep") && std::string_view("keepalived").starts_with(word);
+            return means_keepalived(word) || (takes_pattern && is_beginning);
+        };
+        if (std::ranges::any_of(words, is_target)) {
             if (command.contains(std::string(words[0]) + "=")) variables_.emplace(words[0]);
             const auto remedy = remedy_for(words);
             const auto subject =

@@ -52,6 +52,12 @@ def test_the_import_and_the_check_read_the_scripts(cluster):
     assert f"{inner}:3: this line stops keepalived" in checked.stderr and "/no/such does not exist" in checked.stderr
 
 
+@pytest.mark.parametrize("text", ["pkill keep", 'run(["systemctl", "stop",\n     "keepalived"])', "run([\n'killall',\n'keepalived',\n])"])
+def test_a_pattern_or_a_list_on_several_lines_is_read(cluster, text):
+    director = imported(cluster["d1"], ROUTER.format(f"notify_fault {script(cluster['d1'], 'stop', text)}"), status=2)
+    assert "stops keepalived" in director.config.read_text().replace("\n#", "")
+
+
 def test_a_source_on_another_interface_is_reported(cluster):
     director = imported(cluster["d1"], ROUTER.format("unicast_src_ip 127.0.0.1\nunicast_peer {\n10.77.0.3\n}"), status=2)
     assert "127.0.0.1 is on lo" in director.config.read_text()
