@@ -166,7 +166,8 @@ Schema requiring(std::string_view key) {
 Schema object(std::string_view doc, std::span<const KeySpec> keys) {
     Schema out{{"type", "object"}, {"description", doc}, {"additionalProperties", false}};
     if (std::ranges::count(keys, "srv", &KeySpec::key) != 0) {
-        out["else"] = with_member("oneOf", boost::json::array{requiring("address"), requiring("srv")});  // text_or() adds the "if"
+        out["else"] = with_member(
+            "oneOf", boost::json::array{requiring("address"), requiring("srv")});  // text_or() adds the "if"
     } else {
         auto& required = out["required"].emplace_array();
         for (const auto& key : keys)

@@ -63,7 +63,7 @@ def next_hops(router) -> set:
 
 
 def level(director) -> str:
-    return next(iter(director.status().get("services", [])), {"reason": ""})["reason"].rpartition("; ")[2]
+    return next(iter(director.status().get("services", [])), {"announced": ""})["announced"]
 
 
 def test_routers_follow_the_health(cluster, router):

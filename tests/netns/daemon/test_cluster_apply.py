@@ -3,10 +3,11 @@
 
 import re
 import signal
+from pathlib import Path
 
 import pytest
 
-from _members import PORT, S1, VIP, assert_calm, config, cut, rig, weights
+from _members import S1, VIP, assert_calm, config, cut, rig, weights
 from labkit.director import Member, wait_connected
 from labkit.routers import holds
 from labkit.waiting import wait_for
@@ -104,9 +105,8 @@ def test_all_go_back_if_a_director_fails_during_an_apply(rig, victim):
     second.config.write_text(config(2))
     third.process.send(signal.SIGSTOP)
     stored = (first.state / "cluster/index").stat().st_mtime_ns
-    sent = acknowledged(first)
     applying = second.node.start("apply", ["lvsctl", "--socket", second.socket, "apply"])
-    wait_for(lambda: (first.state / "cluster/index").stat().st_mtime_ns != stored and acknowledged(first) > sent, 20, "d1 accepts")
+    wait_for(lambda: (first.state / "cluster/index").stat().st_mtime_ns != stored and is_idle(first) and first.status() and is_idle(first), 20, "d1 accepts")
     first.process.send(signal.SIGSTOP)
     third.process.send(signal.SIGCONT)
     wait_for(lambda: weights(second, third) == [2, 2], 20, "the backups have switched")
@@ -125,10 +125,9 @@ def test_all_go_back_if_a_director_fails_during_an_apply(rig, victim):
     assert second.config.read_text() == config(2)  # the operator's edit is not lost
 
 
-def acknowledged(member):
-    """The bytes that the member has sent on the replication link."""
-    shown = member.node.run(["ss", "-Htin", f"sport = :{PORT} or dport = :{PORT}"]).stdout
-    return sum(map(int, re.findall(r"bytes_sent:(\d+)", shown)))
+def is_idle(member):
+    """No thread of lvsd runs, or waits for the disk."""
+    return all("State:\tS" in status.read_text() for status in Path(f"/proc/{member.process.pid}/task").glob("*/status"))
 
 
 def test_local_reloads_stay_local(rig):

@@ -383,7 +383,7 @@ void World::check_settled(Host& host) {
     if (!desired.moves.value.empty()) fail(host, "a move does not end");
     model::HostAddresses addresses;
     for (const auto& [name, address] : dns)
-        addresses[{name, Family::ipv4}] = {{address}};
+        addresses[{name, Family::ipv4, false, is_private_name(name) ? kOwnNameServer : ""}] = {{address}};
     engine::Engine fresh;
     engine::Changes changes;
     fresh.restore({}, desired.handoff->overrides, {});

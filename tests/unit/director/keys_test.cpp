@@ -75,7 +75,7 @@ std::vector<Section> sections() {
     return {
         {"global", model::global_members(), {all + "[global]\n@"}},
         {"notify", model::notify_members(), {all + "[notify]\n@"}},
-        {"metrics", model::metrics_members(), {all + "[metrics]\n@"}},
+        {"metrics", model::metrics_members(), {all + "[metrics]\n@", all + "[metrics]\nlisten = '/run/m'\n@"}},
         {"cluster", model::cluster_members(), {all + "[cluster]\n@"}},
         {"sync", model::sync_members(), {all + "[sync]\n@"}},
         {"announce",

@@ -54,6 +54,7 @@ struct RoutedSite : testing::Test {
     }
     state::Service shown() {
         state::Service out;
+        out.name = "site";
         for (const auto& server : engine.service("site")->servers)
             out.servers.emplace_back().address = server.address;
         show_routes(*engine.service("site"), total_of, out, outliers);

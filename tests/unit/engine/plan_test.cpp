@@ -107,7 +107,7 @@ TEST_F(PlanTest, RoutersAreComparedSettingBySetting) {
     after.routers = {router};
     EXPECT_THAT(plan(after), ElementsAre("~ virtual router front", "    preempt: true -> false",
                                          "    preempt_delay: \"0s\" -> default", "    priority: 100 -> 150"));
-    EXPECT_THAT(plan({}), ElementsAre("- virtual router front"));
+    EXPECT_THAT(plan({}), ElementsAre("- virtual router front", testing::EndsWith("needs --force")));
 }
 
 TEST_F(PlanTest, AChangeTheKernelDoesNotSeeIsAChange) {
