@@ -3,6 +3,7 @@
 
 #include <fmt/core.h>
 #include <sqlite3.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -49,8 +50,11 @@ void Store::open() {
                              nullptr);
     database_.reset(raw);
     if (error_ != SQLITE_OK) return;
+    // Whoever can read the file can also lock it, and so stop the record.
+    if (const char* file = sqlite3_db_filename(raw, "main")) ::chmod(file, 0600);
     sqlite3_busy_timeout(raw, 1000);
     error_ = sqlite3_exec(raw, kSchema, nullptr, nullptr, nullptr);
+    if (error_ == SQLITE_ERROR) error_ = SQLITE_CORRUPT;  // the header names an unknown format, or the tables differ
     run("SELECT max(id) FROM events", {}, [this](sqlite3_stmt* row) {
         last_id_ = std::max(last_id_, number_at(row, 0));
         return true;

@@ -63,12 +63,22 @@ def test_a_damaged_or_locked_file_stops_nothing(nodes):
     mark(alone.start(), "one")
     assert marks(alone) == [("d1", "one")]
     assert "damaged" in alone.lvsctl("events").stderr and (alone.state / "events.db.damaged").exists()
+    assert (alone.state / "events.db").stat().st_mode & 0o077 == 0, "a reader could lock it"
     with closing(sqlite3.connect(alone.state / "events.db", 20)) as database:
         database.execute("BEGIN IMMEDIATE")
         mark(alone, "two")
         wait_for(lambda: "locked" in alone.evidence("state-file"), 20, "lvsd has the alert")
     wait_for(lambda: not alone.alerts(), 20, "the alert has ended")
     assert marks(alone) == [("d1", "one"), ("d1", "two")]
+
+
+def test_a_file_with_other_tables_counts_as_damaged(nodes):
+    alone = Member(nodes[0], SITE)
+    alone.state.mkdir()
+    with closing(sqlite3.connect(alone.state / "events.db")) as database:
+        database.execute("CREATE TABLE events (other)")
+    mark(alone.start(), "one")
+    assert marks(alone) == [("d1", "one")] and (alone.state / "events.db.damaged").exists()
 
 
 def test_a_long_timeline_is_whole_and_times_narrow_it(nodes):
