@@ -5,6 +5,7 @@
 
 #include "lvsd/ctl/cells.hpp"
 #include "lvsd/ctl/change.hpp"
+#include "lvsd/state/problems.hpp"
 
 namespace lvs::ctl {
 namespace {
@@ -96,6 +97,7 @@ protected:
         declare_dry_run(app, is_dry_run_);
     }
 
+    [[nodiscard]] bool is_dry_run() const { return is_dry_run_; }
     // `done` and `unchanged` follow the client's address.
     int change(const Context& context, const char* method, CallOptions options, const std::string& done,
                const std::string& unchanged) const {
@@ -119,6 +121,16 @@ private:
     bool is_dry_run_ = false;
 };
 
+// lvsd keeps a block that nftables refuses, and has an alert until that is mended.
+int report_failed_block(const Context& context) {
+    const auto overview = fetch_overview(context.source, {});
+    if (!overview) return report_error(overview.error());
+    const auto failure = state::alert_of({state::Cause::block}, overview->cluster);
+    for (const auto& alert : overview->daemon.alerts)
+        if (alert.summary == failure.summary) return report_failure(alert.summary + ": " + alert.detail);
+    return kDone;
+}
+
 class BlockClient : public ClientCommand {
 public:
     void declare(CLI::App& app) override {
@@ -131,9 +143,10 @@ public:
         app.footer("The open connections of the client stop, too. The block survives reloads, restarts and reboots.");
     }
     int run(const Context& context) override {
-        return change(
+        const int status = change(
             context, "BlockClient", {{"expires_us", microseconds(expires_)}, {"reason", reason_}, {"force", force_}},
             expires_.empty() ? "is blocked until lvsctl unblock" : "is blocked for " + expires_, "was blocked already");
+        return status == kDone && !is_dry_run() ? report_failed_block(context) : status;
     }
 
 private:

@@ -86,7 +86,10 @@ std::string last_events_text(const std::vector<WatchedEvent>& events, const std:
     wrap(out, {"LAST EVENTS", Style::dim}, view.width);
     for (const auto* event : std::span(found).last(std::min(kMax, found.size()))) {
         const auto age = fmt::format("{:>6} ago  ", short_span(view.now - event->time));
-        wrap(out, event_cell(*event), view.width, age, age.size());
+        auto cell = event_cell(*event);
+        for (const auto& [key, value] : event->details)
+            if (key == "user") cell.text += fmt::format(" (by {})", value);
+        wrap(out, cell, view.width, age, age.size());
     }
     return to_text(out, view.color);
 }

@@ -47,6 +47,7 @@ def test_the_last_server_of_a_route_needs_force(alone):
         assert "would have no server" in alone.refusal("server", "remove", f"site/{added}")
         as_alice(alone, "server", "remove", f"site/{added}", "--force")
     assert events_of(alone).count("forced=yes") == 2
+    assert "(by alice)" in " ".join(alone.lvsctl("status", "site").stdout.split())
 
 
 def test_a_rollback_has_a_plan_and_a_guard_and_the_history_has_its_difference(alone):
