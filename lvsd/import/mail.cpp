@@ -64,7 +64,8 @@ void settle_mail(Draft& draft) {
     command.insert(command.end(), mail.to.begin(), mail.to.end());
     scope.note(mail.place,
                "the mails go to the same SMTP server, with another subject and text. Without --server they go through "
-               "sendmail; in the sandbox that of msmtp works, but not those of Postfix, Exim and dma. See mail.md");
+               "sendmail; in the sandbox that of msmtp works, but not those of Postfix, Exim and dma. For mail "
+               "about outages, add the event `alert`. See mail.md");
 }
 
 }  // namespace lvs::import_from
