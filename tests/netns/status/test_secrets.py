@@ -94,7 +94,7 @@ def tables_with(number: int, place: str, setting: dict) -> dict:
 
 
 def file_with(settings=()) -> str:
-    tables = {"": {}, "global": {"workers": 1, "max_removed_percent": 100}, "metrics": {"listen": "127.0.0.1:9650"},
+    tables = {"": {}, "global": {"workers": 1, "max_removed_percent": 100}, "metrics": {"listen": "127.0.0.1:9650", "page": True},
               "virtual_router.web": dict(ROUTER)}
     for number, (place, key, value) in enumerate(settings):
         for header, keys in tables_with(number, place, {key: value}).items():
@@ -181,6 +181,9 @@ class Onlooker:
             "the method for admins": (call(f"{NAME}.Manager", "DescribeWithSecrets"), "Access denied"),
             "signals": (wait_for(lambda: "member=Event" in (text := self.monitor.output()) and text, DEADLINE, "a signal"), ""),
             "metrics": (self.run("curl", "-s", "http://127.0.0.1:9650/metrics"), "lvsd_"),
+            "page": (self.run("curl", "-s", "http://127.0.0.1:9650/overview.json?order=name&first=0",
+                              "http://127.0.0.1:9650/service.json?name=s[0-199]"), '"routers"'),
+            "timeline": (self.lvsctl("events", "--json"), '"director"'),
             "files": (self.run("find", self.folder / "run", self.folder / "state", "-print", "-type", "f", "-exec", "cat", "{}", "+"),
                       "lvsd.sock"),
             "report": ("".join(self.report().values()), "vrid = 51"),
