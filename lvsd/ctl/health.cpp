@@ -13,12 +13,13 @@ namespace lvs::ctl {
 namespace {
 
 // Some engines replace an unhealthy container. So an urgent alert does not count if this director does its work, and
-// the fault is that of a server, of the other director, of a file that is not loaded, or of the past hour.
+// the fault is that of a server, of a certificate, of the other director, of a file that is not loaded, or of the past hour.
 bool is_own_failure(const state::Alert& alert) {
     using Kind = state::AlertKind;
-    constexpr std::array kElsewhere{
-        Kind::no_standby, Kind::service_down,   Kind::two_primaries, Kind::deposed, Kind::check_refused,
-        Kind::no_answers, Kind::config_invalid, Kind::config_fork,   Kind::full,    Kind::source_port_exhausted};
+    constexpr std::array kElsewhere{Kind::no_standby,    Kind::service_down,   Kind::two_primaries,
+                                    Kind::deposed,       Kind::check_refused,  Kind::no_answers,
+                                    Kind::route_failing, Kind::no_certificate, Kind::config_invalid,
+                                    Kind::config_fork,   Kind::full,           Kind::source_port_exhausted};
     return alert.kind == Kind::starting || (alert.is_urgent && std::ranges::count(kElsewhere, alert.kind) == 0);
 }
 

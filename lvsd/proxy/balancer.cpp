@@ -74,6 +74,16 @@ std::size_t size_of(const http::Message& message) {
     return data == nullptr ? 0 : data->size();
 }
 
+// Any client can end a request in these ways on a healthy site. So they count as 4xx, and page nobody.
+bool is_fault_of_client(const Stream& stream, Time now) {
+    const auto& access = stream.access();
+    if (access.status != 0 && access.status < 500) return false;
+    if (stream.awaits_login()) return true;
+    if (access.status == 501) return stream.request().head().method != "GET";  // RFC 9110 9.1
+    if (access.status != 0 || stream.attempts().state() == Attempts::State::server_failed) return false;
+    return stream.has_left_upload() || now - access.since < kShortestDeadline;
+}
+
 }  // namespace
 
 Balancer::Balancer(SharedMemory& memory, std::size_t row, std::size_t max_clients, std::uint64_t random)
@@ -450,7 +460,8 @@ void Balancer::record(const Exchange& exchange) {
         ++client.service->counts[kWholeService].responses[kUnserved];
     if (access.route != 0) {
         auto& counts = client.service->counts[access.route];
-        ++counts.responses[std::min(static_cast<std::size_t>(access.status / 100), counts.responses.size() - 1)];
+        const int status = client.config->mode == Mode::http && is_fault_of_client(stream, now_) ? 400 : access.status;
+        ++counts.responses[std::min(static_cast<std::size_t>(status / 100), counts.responses.size() - 1)];
         counts.duration.observe(now_ - access.since);
     }
     const bool is_on = client.config->settings.access_log != AccessLog::off;
@@ -535,6 +546,7 @@ void Balancer::on_second(ClientConnection& client) {
     if (client.flow != Flow{}) service.counts[kWholeService].flow.add(std::exchange(client.flow, {}));
     for (auto* exchange : streams_of(client)) {
         count(*exchange);
+        if (exchange->asked) count_upload(*exchange, exchange->stream.awaits_upload());
         if (exchange->server != nullptr && exchange->server->is_open)
             exchange->stream.pool().scheduler().renew(*memory_, now_, exchange->stream.request().sender().address(),
                                                       exchange->slots.widest());

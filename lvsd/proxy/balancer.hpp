@@ -189,6 +189,7 @@ private:
     void relist(ServerConnection& server);
     static void unlist(ServerConnection& server);
     static void count(Exchange& exchange);
+    void count_upload(Exchange& exchange, bool is_uploading);
     void count_response(Exchange& exchange, std::optional<int> status);
     void on_second(ServerConnection& server);
 

@@ -303,9 +303,18 @@ void Balancer::count(Exchange& exchange) {
     exchange.client.service->counts[exchange.server->key].flow.add(std::exchange(exchange.flow, {}));
 }
 
+// The Flow of a server in a pool counts the requests that wait for their client, so that these do not look like a hang.
+void Balancer::count_upload(Exchange& exchange, bool is_uploading) {
+    if (std::exchange(exchange.is_uploading, is_uploading) == is_uploading) return;
+    const auto part = stats_key(exchange.stream.pool().config().part, exchange.server->key);
+    auto& flow = exchange.client.service->counts[part].flow;
+    ++(is_uploading ? flow.opened : flow.closed);
+}
+
 // `status` is 0 if the server has failed, and absent if the client has left.
 void Balancer::count_response(Exchange& exchange, std::optional<int> status) {
     if (!exchange.asked) return;
+    if (exchange.is_uploading) count_upload(exchange, false);
     auto& counts =
         exchange.client.service->counts[stats_key(exchange.stream.pool().config().part, exchange.server->key)];
     counts.duration.observe(now_ - *std::exchange(exchange.asked, std::nullopt));

@@ -58,6 +58,7 @@ struct Exchange {
     Slots slots;  // they count the request
     std::optional<Waiting> queued;
     std::optional<Time> asked;                          // since then its server owes the head of a response
+    bool is_uploading = false;                          // as counted for its server
     bool awaits_client = false, awaits_server = false;  // it is in `blocked` of that connection
     Delay delay = Delay::none;
     Hold hold = Hold::none;

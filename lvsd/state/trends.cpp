@@ -14,9 +14,9 @@ TrendPoint totals_of(const Service& service) {
     out.byte_rate = service.traffic.in_byte_rate + service.traffic.out_byte_rate;
     for (const auto& route : service.routes) {
         out.requests += route.responses.requests;
-        out.errors += route.responses.errors;
         out.seconds += route.duration.seconds;
     }
+    out.errors = std::min(out.requests, service.responses.errors);
     return out;
 }
 

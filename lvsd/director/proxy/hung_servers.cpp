@@ -24,6 +24,7 @@ void HungServers::update(Time now, const engine::ServiceStatus& status, const To
             const auto total = total_of(proxy::stats_key(key, proxy::stats_key(found->first)));
             found->second.answered += std::reduce(total.responses.begin() + 1, total.responses.end());
             found->second.ended += total.duration.count();
+            found->second.opened -= std::min(found->second.opened, total.active);  // uploads that wait for their client
         }
     for (auto& [address, server] : servers_) {
         const auto before = former.find(address);

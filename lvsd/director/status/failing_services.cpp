@@ -36,11 +36,11 @@ const state::Certificate* expired_certificate(const model::VirtualService& servi
     return nullptr;
 }
 
-bool is_hit_by_self_check(const Readings& readings, const state::Service& service) {
-    const auto fault = readings.daemon.self_check_fault;
-    if (service.mode != state::ServiceMode::ipvs) return false;
-    return (fault == state::SelfCheckFault::ipvs && readings.lacks_ipvs) ||
-           (fault == state::SelfCheckFault::forwarding && service.forward == "nat");
+// A director without others has no self-check, but it can lack IPVS, too.
+void mark_if_kernel_fails(const Readings& readings, state::Service& service) {
+    if (readings.lacks_ipvs) state::mark_as_failing(service, "the kernel has no IPVS");
+    if (readings.daemon.self_check_fault == state::SelfCheckFault::forwarding && service.forward == "nat")
+        state::mark_as_failing(service, readings.daemon.self_check_error);
 }
 
 }  // namespace
@@ -48,7 +48,7 @@ bool is_hit_by_self_check(const Readings& readings, const state::Service& servic
 void mark_failing_services(const Readings& readings, const engine::Engine& engine, state::Snapshot& snapshot,
                            state::Problems& problems) {
     for (auto& service : snapshot.services) {
-        if (is_hit_by_self_check(readings, service)) state::mark_as_failing(service, readings.daemon.self_check_error);
+        if (service.mode == state::ServiceMode::ipvs) mark_if_kernel_fails(readings, service);
         if (service.mode == state::ServiceMode::ipvs || service.is_leaving) continue;
         if (readings.is_proxy_down) state::mark_as_failing(service, "lvsd-proxy does not run");
         for (const auto& address : service.addresses)

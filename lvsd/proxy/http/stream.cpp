@@ -240,13 +240,17 @@ Duration Stream::timeout() const {
     return config_->settings.stream_timeout == Duration{} ? kForever : config_->settings.stream_timeout;
 }
 
+bool Stream::awaits_upload() const {
+    const bool owes_data = request_.expects_data() && request_.phase() != Request::Phase::awaits_continue;
+    const bool has_server = server_.codec != nullptr && attempts_.state() == Attempts::State::connected;
+    return owes_data && has_server && server_.codec->has_room(server_.id);
+}
+
 void Stream::on_time(Time now) {
     if (awaits_login() && now - access_.since >= config_->settings.queue_timeout)
         return on_no_server("the password was not checked within queue_timeout");
     if (now - active_ < timeout()) return;
-    const bool owes_data = request_.expects_data() && request_.phase() != Request::Phase::awaits_continue;
-    const bool awaits_client =
-        owes_data && attempts_.state() == Attempts::State::connected && server_.codec->has_room(server_.id);
+    const bool awaits_client = awaits_upload();
     if (!awaits_client) attempts_.on_server_failed();
     if (awaits_client || response_.phase() != Response::Phase::head)
         fail({ErrorCode::internal, 408, "both sides were silent for too long"});
@@ -255,6 +259,7 @@ void Stream::on_time(Time now) {
 }
 
 void Stream::on_client_lost() {
+    if (awaits_upload()) has_left_upload_ = true;
     if (server_.codec != nullptr) std::exchange(server_, {}).send(http::Reset{ErrorCode::cancel});
     request_.end();
     response_.end();

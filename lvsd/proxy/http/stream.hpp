@@ -78,6 +78,8 @@ public:
     [[nodiscard]] Pool& pool() const { return *route().pool; }  // only if it has needed a server
     [[nodiscard]] Time last_active() const { return active_; }
     [[nodiscard]] bool is_tunnel() const { return response_.kind() == Response::Kind::tunnel; }
+    [[nodiscard]] bool awaits_upload() const;  // the server could take more of the request, and the client owes it
+    [[nodiscard]] bool has_left_upload() const { return has_left_upload_; }  // the stream has ended in that state
     // Both messages have ended, but the last bytes of an upload or of a tunnel still wait in a codec.
     [[nodiscard]] bool is_flushing() const;
     [[nodiscard]] bool is_over() const { return has_ended() && !is_flushing(); }
@@ -109,6 +111,7 @@ private:
     Access access_;
     Time active_;
     const bool is_first_;
+    bool has_left_upload_ = false;
 };
 
 }  // namespace lvs::proxy

@@ -28,9 +28,9 @@ def cluster(make_cluster):
 
 
 def services(port: int, checks: dict[str, str], more: str = "") -> str:
-    """A name that begins with "one" has `select = "one"`."""
+    """A name that begins with "one" has `select = "one"`. They use the proxy, because this kernel may lack IPVS."""
     return "".join(f'[virtual_service.{name}]\naddress = "198.51.100.{number}:{port}"\nservers = ["10.77.0.11", "10.77.0.12"]\n'
-                   f'select = "{"one" if name.startswith("one") else "all"}"\n'
+                   f'forward = "proxy"\nselect = "{"one" if name.startswith("one") else "all"}"\n'
                    f'check = {{ {check}, interval = "300ms", timeout = "10s", fall = 2{more} }}\n'
                    for number, (name, check) in enumerate(checks.items(), 1))
 

@@ -15,7 +15,7 @@ Snapshot after_requests(int second, std::uint64_t requests, std::size_t services
         service.name = std::to_string(i);
         auto& route = service.routes.emplace_back();
         route.responses.requests = requests;
-        route.responses.errors = requests / 10;
+        service.responses.errors = requests / 10;
         route.duration.seconds = static_cast<double>(requests) / 4;
     }
     return out;
