@@ -326,7 +326,8 @@ bool read_texts(const Sample& sample, Patterns patterns, const Scope& scope, Tes
 
 // "nbsrv(app) lt 2"
 bool read_server_count(const Sample& sample, const Words& values, Test& out) {
-    const auto number = values.empty() || values.size() > 2 ? std::nullopt : parse_number(values.back());
+    if (values.empty() || values.size() > 2) return false;
+    const auto number = parse_number(values.back());
     const auto relation = values.size() == 2 ? values.front() : "eq";
     if (!number || sample.argument.empty() || !is_among(relation, "lt le eq ge gt")) return false;
     const auto name = Draft::valid_name(sample.argument);
