@@ -4,7 +4,7 @@
 import {charts, sparkline} from "./charts.js";
 import {OLD, badge, button, byteRate, element, latency, line, number, order, percent, remark, since, span, strong, table, toned} from "./elements.js";
 
-const MANY_ERRORS = 0.05;
+const MANY_ERRORS = 0.05, STEPS = 5;
 
 function errors({recent_requests, recent_errors}) {
     if (!recent_requests) return "";
@@ -85,8 +85,10 @@ function pools(service) {
 
 // ---- all
 
+// The workers report once a second, so a single step of the requests would jump.
 function rateOf(service, isOld) {
-    const text = service.mode === "http" ? `${number(service.recent_rates.at(-1) ?? 0)} req/s` : `${number(service.traffic.connection_rate)} conn/s`;
+    const requests = service.recent_rates.slice(-STEPS).reduce((sum, each) => sum + each, 0) / STEPS;
+    const text = service.mode === "http" ? `${number(requests)} req/s` : `${number(service.traffic.connection_rate)} conn/s`;
     return toned(isOld && service.mode === "ipvs" ? "old" : "", text);
 }
 

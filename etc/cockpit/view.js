@@ -73,8 +73,8 @@ export function members({cluster}) {
             cluster.replicates ? order("Change the key", "rekey", "all members") : "")];
 }
 
-function eventText({severity, message, reason, details}) {
-    const why = details.explanation ?? reason;
+function eventText({severity, message, to, reason, details}) {
+    const why = details.explanation ?? (reason.startsWith(`${to}: `) ? reason.slice(to.length + 2) : reason);
     const service = details.service && !message.includes(details.service) ? `${details.service}: ` : "";
     return [service, toned(severity, message), message.includes(why) ? "" : `: ${why}`];
 }

@@ -104,7 +104,7 @@ def test_a_change_needs_access_shows_its_plan_and_is_recorded(site):
 
     page.click('[data-action="drain"][data-target="shop/10.77.0.12:80"]')
     page.shows("#confirm", "Drain anyway")
-    assert site.director.lvsctl("undrain", "shop/web-1").returncode == 0
+    site.director.node.run(["lvsctl", "--socket", site.director.socket, "undrain", "shop/web-1"])
     page.click("#confirm")
     page.shows("#details", "Nothing was done yet")
     assert not drained()
