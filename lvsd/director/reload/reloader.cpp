@@ -217,7 +217,8 @@ std::string Reloader::objection_to(Time now, const Reload& reload) const {
     auto why = rollouts_.lost_update(now, reload);
     if (why.empty()) why = rollouts_.objection_to_witness(reload);
     if (why.empty() && reload.plan.needs_force() && !reload.command.force)
-        why = fmt::format("{}; to do it anyway: lvsctl {} --force", reload.plan.guard, reload.verb());
+        why = fmt::format("{}; to do it anyway: lvsctl {} --force, with the same arguments", reload.plan.guard,
+                          reload.verb());
     if (why.empty() && reload.part.revision != 0) why = rollouts_.objection_to(reload);
     return why;
 }

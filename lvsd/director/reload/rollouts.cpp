@@ -281,8 +281,9 @@ std::string Rollouts::objection_to(const Reload& reload) const {
             next.key_file == config_.files().cluster.key_file ? "another member" : key_place(config_.files().cluster));
     if (reload.command.force) return {};
     if (has_others && !reload.self_check_error.empty())
-        return fmt::format("{} could not balance traffic afterwards: {}; to do it anyway: lvsctl {} --force",
-                           cluster_.replica().name(), reload.self_check_error, reload.verb());
+        return fmt::format(
+            "{} could not balance traffic afterwards: {}; to do it anyway: lvsctl {} --force, with the same arguments",
+            cluster_.replica().name(), reload.self_check_error, reload.verb());
     if (disk.edited.empty()) return {};
     const bool is_here = reload.role == Reload::Role::coordinator;
     return fmt::format(
