@@ -93,6 +93,7 @@ void World::start(Host& host) {
 // systemd starts lvsd again. A warden waits for an lvsd that has taken its handoff.
 void World::end(Host& host) {
     say(&host, "lvsd has ended");
+    if (now - host.firm_since <= 40ms) host.firm = 0;  // a good disk needs so long for two writes of the store
     cut_wires(host, false);
     host.daemon.reset();
     at(now + host.downtime, [this, &host] { start(host); });
