@@ -134,7 +134,7 @@ def test_a_director_that_cannot_balance(pair):
     pair[0].node.sysctl({"net.ipv4.ip_forward": 0})
     pair[0].accept(pair[0].good + f'[virtual_service.plain]\naddress = "{VIP}:81"\n{SERVERS}\n')
     wait_for(lambda: pair[0].status()["daemon"]["self_check_error"], 20, "it gives up")
-    advice = "modprobe ip_vs" if pair[0].status()["daemon"]["self_check_fault"] == "ipvs" else "lvsctl doctor"
+    advice = "modprobe ip_vs" if not pair[0].status()["daemon"]["ipvs"]["available"] else "lvsctl doctor"
     both_tell(pair, ("self-check", "this director cannot balance traffic", advice), ("no-standby", "lb-a is not ready to take over", "# on lb-a"))
 
 
