@@ -138,8 +138,9 @@ class Events:
         newest = director.file.read_text()
         self.power_cut(director, director.restore_snapshot)
         wait_for(lambda: all(each.file.read_text() == newest for each in self.site.directors), PATIENCE_S, "both have the newest file", 1)
-        self.site.wait_until_well()
-        assert self.traffic.served_certificate() == self.site.serial, "clients get an old certificate"
+        serial = wait_for(self.traffic.served_certificate, PATIENCE_S, "a director serves", 1)
+        assert serial == self.site.serial, "clients get an old certificate"
+        self.site.install_certificate(director)  # its file may have been the only one, and then an alert asks for it
 
     def cut_between_directors(self, _director: Director) -> None:
         """On both networks, in one direction or in both."""

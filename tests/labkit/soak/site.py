@@ -129,6 +129,9 @@ class Site:
     def renew_certificate(self, *directors: Director) -> None:
         self.serial += 1
         self._openssl(f"-subj /CN={HOST} -addext subjectAltName=DNS:{HOST} -CA ca.pem -CAkey ca.key -set_serial {self.serial} -keyout - > new.pem")
+        self.install_certificate(*directors)
+
+    def install_certificate(self, *directors: Director) -> None:
         for director in directors:
             shutil.copy(self.cluster.directory / "new.pem", director.file.with_name("new")).rename(director.file.with_name("site.pem"))
 

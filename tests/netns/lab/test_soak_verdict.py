@@ -3,7 +3,8 @@
 
 import pytest
 
-from labkit.soak.verdict import ON_DEAD_PROXY, ON_DEAD_SERVER, ON_FORMER_PRIMARY, REFUSED_BY_DR, UNEXCUSED, Failure, Loss, excuse, lost_and_doubled
+from labkit.soak.verdict import (IN_FAILOVER, ON_DEAD_PROXY, ON_DEAD_SERVER, ON_FORMER_PRIMARY, REFUSED_BY_DR, UNEXCUSED, Failure, Loss, excuse,
+                                 lost_and_doubled)
 
 LOSSES = [Loss("s2", 100, 101, 105), Loss("", 200, 201, 205), Loss("Redis", 300, 301, 305)]
 REFUSED = "ConnectionRefusedError"
@@ -29,6 +30,8 @@ REFUSED = "ConnectionRefusedError"
     (Failure("Redis", 1, 302, 302, "", "Redis"), ON_FORMER_PRIMARY),
     (Failure("Redis", 306, 306, 306, ""), UNEXCUSED),
     (Failure("NAT", 300, 300, 302, ""), UNEXCUSED),
+    (Failure("NAT", 202, 202, 212, "No route to host"), IN_FAILOVER),
+    (Failure("NAT", 202, 202, 216, "No route to host"), UNEXCUSED),
 ])
 def test_excuse(failure, expected):
     assert excuse(failure, LOSSES) == expected
