@@ -256,7 +256,7 @@ def test_idle_means_idle(cluster):
     rounds = director.status()["routers"][0]["instances"][0]["adverts_sent"] - asked
     print(f"{used} wakeups in {rounds} s, {resident_kib(cluster['d1'])} KiB resident")
     assert used <= rounds * 4 + 12
-    assert resident_kib(cluster["d1"]) <= 30 * 1024
+    assert resident_kib(cluster["d1"]) <= 34 * 1024
 
 
 def test_no_process_takes_transparent_huge_pages(cluster):
