@@ -38,7 +38,8 @@ LIBRARIES = {
 }
 SYMBOL_VERSIONS = {"GLIBC": "2.34", "GLIBCXX": "3.4.29", "CXXABI": "1.3.13", "GCC": "7.0.0", "OPENSSL": "3.0.0", "LIBSYSTEMD": "252",
                    "ZLIB": "1.2.9", "XCRYPT": "4.4", "libmariadb": "3", "libmysqlclient": "18"}
-ACCEPTED_ERRORS = {"no-signature"}  # a publisher adds it
+# A publisher adds the signature, and systemd makes the folder.
+ACCEPTED_ERRORS = {"no-signature", "logrotate-log-dir-not-packaged /var/log/lvsd"}
 
 
 def run(*command) -> str:
