@@ -13,6 +13,7 @@ using engine::server;
 
 const Endpoint kOne = *parse_endpoint("10.0.0.1:80"), kTwo = *parse_endpoint("10.0.0.2:80"),
                kSorry = *parse_endpoint("10.0.0.9:80");
+const proxy::Member kLastResort{.address = kSorry, .is_last_resort = true};
 
 model::RouteEntry route(const std::string& host, std::vector<model::PoolServer> servers) {
     model::RouteEntry out;
@@ -75,7 +76,7 @@ TEST_F(Proxied, HaveTheWeightsOfTheEngine) {
 TEST_F(Proxied, GiveARouteWithoutServersTheSorryServer) {
     say(kOne, false);
     say(kTwo, true);
-    EXPECT_EQ(service_config().pools[0].servers, (Members{{kSorry, 1}}));
+    EXPECT_EQ(service_config().pools[0].servers, (Members{kLastResort}));
     EXPECT_EQ(service_config().pools[1].servers, (Members{{kTwo, 1}}));
 }
 
@@ -137,7 +138,7 @@ TEST_F(ProxiedRoutes, each_route_needs_the_quorum_or_all_its_servers) {
     EXPECT_EQ(members(0), (Members{{kOne, 1}, {kSpare, 1}}));
     EXPECT_EQ(members(1), (Members{{kTwo, 1}}));
     say(kOne, false);
-    EXPECT_EQ(members(0), (Members{{kSorry, 1}}));
+    EXPECT_EQ(members(0), (Members{kLastResort}));
     EXPECT_EQ(members(1), (Members{{kTwo, 1}}));
     EXPECT_EQ(state(3), engine::ServerState::sorry);
     EXPECT_TRUE(engine_.service("site")->has_quorum);
@@ -157,7 +158,7 @@ TEST_F(ProxiedRoutes, a_route_keeps_its_hysteresis_across_a_reload) {
     EXPECT_EQ(members(1), (Members{{kSpare, 1}}));
     say(kSpare, false);
     say(kSpare, true);
-    EXPECT_EQ(members(1), (Members{{kSorry, 1}}));
+    EXPECT_EQ(members(1), (Members{kLastResort}));
 }
 
 TEST_F(ProxiedRoutes, a_drain_has_sessions_until_its_deadline) {
@@ -185,12 +186,12 @@ TEST_F(ProxiedRoutes, a_drain_without_a_deadline_ends_when_its_sessions_are_sile
 TEST_F(ProxiedRoutes, sessions_end_when_the_server_fails_or_is_disabled) {
     say(kSpare, false);
     take_out(kOne, engine::Admin::draining);
-    EXPECT_EQ(members(0), (Members{kDraining, {kSorry, 1}}));
+    EXPECT_EQ(members(0), (Members{kDraining, kLastResort}));
     say(kOne, false);
-    EXPECT_EQ(members(0), (Members{{kSorry, 1}}));
+    EXPECT_EQ(members(0), (Members{kLastResort}));
     say(kOne, true);
     take_out(kOne, engine::Admin::disabled);
-    EXPECT_EQ(members(0), (Members{{kSorry, 1}}));
+    EXPECT_EQ(members(0), (Members{kLastResort}));
 }
 
 TEST_F(Proxied, AreNotInTheTableOfTheKernel) {
