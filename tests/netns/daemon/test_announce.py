@@ -141,7 +141,7 @@ def test_the_table_has_only_routes_of_ours_changed(cluster):
     wait_for(lambda: signals(node) == others | {VIP: (100, 109)} and signals(node, "-6") == {}, 10, "as it was, without IPv6")
     director.accept(WEB.replace('announce = "all"\n', ""))
     wait_for(lambda: signals(node) == others, 10, "without the section there is no route")
-    wait_for(lambda: level(director) == "2 of 2 servers up", 20, "the status says it")
+    wait_for(lambda: director.status()["services"][0]["reason"] == "2 of 2 servers up", 20, "the status says it")
 
     node.run(["ip", "route", "add", "blackhole", VIP, "table", "112", "metric", "100"])
     director.accept(ANNOUNCE + WEB)

@@ -251,7 +251,8 @@ def test_a_report_needs_no_lvsd_and_has_no_key(onlooker):
 
 def test_errors_quote_no_value(onlooker):
     director, wrong = onlooker.director, f"{MARK} (${{\x01"
-    files = [file_with((place, key, value) for place, key, _ in text_keys()) for value in (wrong, [wrong])]
+    parts = [text_keys()[first::4] for first in range(4)]  # a busy host must read each file within lvsd's limit of 20 s
+    files = [file_with((place, key, value) for place, key, _ in part) for part in parts for value in (wrong, [wrong])]
     files += [file_with([("virtual_service", "set_headers", [f"Authorization {MARK}"])]),
               file_with([("virtual_service", "routes", [f"/ header X-Key: {MARK}"])])]
     files += [file_with() + line for line in (f"password = t{MARK}", f'password = "{MARK}', f'pasword = "{MARK}"\n{MARK} = 1',

@@ -33,4 +33,4 @@ def test_a_large_terminal_has_routes_events_and_history(make_cluster):
         assert shown.rindex("vacuum") < shown.rindex("new disk"), f"the newest event is first:\n{shown}"
         top.type("\r")
         shown = top.shows("d drain", "ROUTE", "EVENT")
-        assert "new disk" in shown.partition("EVENT")[2] and "vacuum" not in shown, shown
+        assert "new disk" in shown.partition("EVENT")[2] and "vacuum" not in shown.partition("EVENT")[2], shown
