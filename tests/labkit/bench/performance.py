@@ -144,6 +144,7 @@ def page(known: dict) -> str:
         minutes=total("seconds") // 60, events=total("events"), failovers=total("failovers"), sessions=total("IPVS sessions"),
         broken=total("sessions broken without"), requests_sent=total("responses", "requests failed"), failed=total("requests failed"),
         missed=total("requests failed refused", "requests failed without"),
+        writes=total("responses: POST", "responses: Redis"), bad_writes=total("writes"), two_masters=total("times with two masters"),
         soak=_table(["", "found", "goal"], ([name, row["found"], {True: "met", False: "**missed**", "-": ""}[row["met"]]] for name, row in soak.items())),
         days=" to ".join(dict.fromkeys((days[0], days[-1]))), versions="\n".join(f"- {name}: {version}" for name, version in known["versions"].items()))
 
