@@ -310,7 +310,8 @@ def test_a_failing_and_a_slow_server_are_shown_and_then_ejected(site):
     metrics = '[metrics]\nlisten = "127.0.0.1:9000"'
     director = site.run(keys + metrics)
     alerts = [f"server-outlier: server web-{name} {getattr(site, name)}:8080 of site is far worse than its neighbours in pool shop" for name in ("s2", "s3")]
-    wait_for(lambda: load() and director.alerts() == alerts, 60, "both servers have an alert")
+    # Until the slow server has answered, half of the responses are errors. So the route may count as failing, too.
+    wait_for(lambda: load() and [each for each in director.alerts() if not each.startswith("route-failing")] == alerts, 60, "both servers have an alert")
     rows = {line.split()[0]: line.split() for line in reversed(director.screen("site").splitlines()) if line.startswith("web-")}
     assert "0%" in rows["web-s1"] and "100%" in rows["web-s2"], rows
     assert float(re.search(r" ([\d.]+) ?s\b", " ".join(rows["web-s3"]).partition("%")[2])[1]) >= 1.5, rows
