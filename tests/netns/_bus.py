@@ -126,6 +126,7 @@ class Demo:
 
 @pytest.fixture
 def directory():
+    """Name it before `make_cluster`, so that the processes of the cluster end before it is removed."""
     with tempfile.TemporaryDirectory(prefix="lvsd-net-dbus-") as path:
         os.chmod(path, 0o755)
         yield Path(path)

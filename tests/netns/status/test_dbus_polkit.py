@@ -169,7 +169,7 @@ routes = [{ rewrite = "/sesame/", servers = ["127.0.0.1:8001", "127.0.0.1:8002"]
 """
 
 
-def test_a_rule_holds_on_the_bus_and_on_the_socket(make_cluster, directory, machine, bus, demo, polkit):  # noqa: F811
+def test_a_rule_holds_on_the_bus_and_on_the_socket(directory, make_cluster, machine, bus, demo, polkit):  # noqa: F811
     demo.process.kill()  # the real lvsd takes its place
     node = make_cluster(topology.dr(directors=1, servers=0, clients=1))["d1"]
     config, socket = directory / "lvsd.toml", directory / "real.sock"
@@ -213,7 +213,7 @@ def test_a_rule_holds_on_the_bus_and_on_the_socket(make_cluster, directory, mach
 
 
 @pytest.mark.parametrize("has_polkit", [True, False])
-def test_may_drain_allows_the_drains_of_one_service_and_nothing_else(make_cluster, directory, machine, bus, demo,  # noqa: F811
+def test_may_drain_allows_the_drains_of_one_service_and_nothing_else(directory, make_cluster, machine, bus, demo,  # noqa: F811
                                                                      has_polkit, request):
     if has_polkit:
         request.getfixturevalue("polkit")
