@@ -131,10 +131,10 @@ def jobs(suite: str, collected: dict[Path, dict[str, str]], selection: Selection
     """`collected` has the tests of each file with their marks. Calls leave_out(id, size) for tests of other runs."""
     made: dict[tuple, Job] = {}
     booted = [selection.kernel] if selection.kernel else kernels.NAMES
+    files = [(file, needs_of(file), marks) for file, marks in collected.items()]
     for kernel in booted if suite == "vm" else (None,):
         listed = "6.1" if selection.kernel else kernel  # the kernel whose tests it runs
-        for file, marks in collected.items():
-            needs = needs_of(file)
+        for file, needs, marks in files:
             if kernel and listed not in needs.get("kernels", kernels.DEBIAN):
                 continue
             for test, mark in marks.items():

@@ -11,7 +11,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 from .. import host
-from ..child import reading
+from ..child import reading, side_by_side
 from ..paths import LOGS, ROOT, TESTS, bin_dir
 from . import gtest
 from .plan import SIZES, Job, Selection, short_name
@@ -47,10 +47,15 @@ def ctest_suite(suite: str, directory: Path, tally, selection: Selection) -> Non
             tally.leave_out(name, _size(test))
         elif selection.matches(name):
             meant.append(test)
-    gtest.run([test for test in meant if gtest.filter_of(test)], lambda *result: tally.add(_result(suite, *result)))
-    selected = [test["name"] for test in meant if not gtest.filter_of(test)]
-    for chunk in _chunks(selected):
-        _ctest_run(suite, directory, tally, ["-R", "^(" + "|".join(map(_escape, chunk)) + ")$"], len(chunk))
+
+    def programs() -> None:
+        gtest.run([test for test in meant if gtest.filter_of(test)], lambda *result: tally.add(_result(suite, *result)))
+
+    def others() -> None:
+        for chunk in _chunks([test["name"] for test in meant if not gtest.filter_of(test)]):
+            _ctest_run(suite, directory, tally, ["-R", "^(" + "|".join(map(_escape, chunk)) + ")$"], len(chunk))
+
+    side_by_side(programs, others)  # the slowest programs mostly wait, and the others compute
 
 
 def _escape(name: str) -> str:
@@ -78,7 +83,7 @@ def _ctest_run(suite: str, directory: Path, tally, arguments: list[str], expecte
     junit = LOGS / f"{suite}-{len(tally.results)}.xml"
     command = ["ctest", "--test-dir", str(directory), "-j", str(host.processors()), "--output-junit", str(junit),
                "-C", "slow", "--timeout", str(TIMEOUT), *arguments]
-    before = tally.told(suite)
+    missing = expected
     with open(LOGS / f"{suite}.log", "a") as log, reading(command) as running:
         failed = []
         for line in running.stdout:
@@ -86,12 +91,13 @@ def _ctest_run(suite: str, directory: Path, tally, arguments: list[str], expecte
             ended = ENDED.match(line)
             if ended and ended[3] == "Passed":
                 tally.add(_result(suite, ended[1], "passed", float(ended[4])))
+                missing -= 1
             elif ended:
                 failed.append(ended[1])
     for case in ElementTree.parse(junit).getroot().iter("testcase") if junit.exists() else ():
         if case.get("name") in failed:
             _add_unpassed(suite, tally, case)
-    missing = expected - (tally.told(suite) - before)
+            missing -= 1
     if missing:
         tally.add(_result(suite, "ctest", "failed", 0.0, f"{missing} of {expected} tests did not report; see "
                           f"{LOGS}/{suite}.log"))

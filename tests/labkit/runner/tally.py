@@ -52,10 +52,6 @@ class Tally:
             log.write_text(result.text + "\n")
             print(result.excerpt() + f"\n    (all of it: {log})", flush=True)
 
-    def told(self, suite: str) -> int:
-        """How many results there are of the suite; others may come at the same time."""
-        return sum(result.id.startswith(f"{suite}/") for result in self.results)
-
     def count(self, outcome: str) -> int:
         return sum(result.outcome == outcome for result in self.results)
 

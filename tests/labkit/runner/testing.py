@@ -146,7 +146,7 @@ class _Run:
         if self._has_slow_tests():
             packages.ensure("postfix")
         if self.jobs:
-            layer.ensure("test", *(("servers", "proftpd", "browser") if self._has_slow_tests() else ()))
+            layer.ensure("test", "ipvs", *(("servers", "proftpd", "browser") if self._has_slow_tests() else ()))
         for kernel, *options in {job.machine for job in self.jobs if job.machine}:
             if kernel in kernels.DEBIAN:
                 vm.prepare(kernel, dict(options).get("ipvs", "stock"))
