@@ -99,8 +99,9 @@ std::optional<Credentials> Accounts::credentials_of(int socket) const {
 
 void Accounts::find_names(const Credentials& client, const Done& done) {
     const Account nameless{client, client.user == 0 ? "root" : fmt::format("uid {}", client.user)};
-    if (client.user == 0 || searches_.size() >= kWaitingMax) return done(nameless);
-    searches_.push_back(std::make_shared<Search>(Search{asio::steady_timer(loop_, kNameTimeout), done}));
+    const auto place = search_places_.take(client);
+    if (client.user == 0 || !place) return done(nameless);
+    searches_.push_back(std::make_shared<Search>(Search{asio::steady_timer(loop_, kNameTimeout), done, place}));
     const std::weak_ptr<Search> weak = searches_.back();
     const auto finish = [weak](const Account& account) {
         if (const auto search = weak.lock(); search && search->done) std::exchange(search->done, nullptr)(account);
@@ -113,31 +114,35 @@ void Accounts::find_names(const Credentials& client, const Done& done) {
                 });
 }
 
-void Accounts::find_sender(sd_bus_message* call, const Done& done) {
-    if (questions_.size() >= kWaitingMax) return done(std::nullopt);
-    auto& question = questions_.emplace_back(Question{this, done});
+// The user is not known yet, so a limit for all senders would hit root, too. The bus bounds their number: it answers at
+// once, so only the calls that are in its queue now can arrive before the answer.
+void Accounts::find_sender(sd_bus_message* call, const OnSender& done) {
+    const char* sender = sd_bus_message_get_sender(call);
+    if (sender == nullptr) return done(std::nullopt);
+    auto& question = questions_.try_emplace(sender, Question{this, sender}).first->second;
+    if (question.calls.size() >= kWaitingMax) return done(std::nullopt);
+    question.calls.push_back(done);
+    if (question.slot) return;
     sd_bus_slot* slot = nullptr;
     const int r = sd_bus_call_method_async(sd_bus_message_get_bus(call), &slot, "org.freedesktop.DBus",
                                            "/org/freedesktop/DBus", "org.freedesktop.DBus", "GetConnectionCredentials",
-                                           on_credentials, &question, "s", sd_bus_message_get_sender(call));
+                                           on_credentials, &question, "s", sender);
     question.slot.reset(slot);
     if (r >= 0) return;
-    questions_.pop_back();
+    questions_.erase(sender);
     done(std::nullopt);
 }
 
 int Accounts::on_credentials(sd_bus_message* answer, void* userdata, sd_bus_error* /*error*/) {
     const auto question = std::move(*static_cast<Question*>(userdata));
     auto& self = *question.owner;
-    self.questions_.remove_if([userdata](const Question& each) { return &each == userdata; });
+    self.questions_.erase(question.sender);
     const char* sender = sd_bus_message_get_sender(answer);
     const bool is_from_bus = sender != nullptr && std::string_view(sender) == "org.freedesktop.DBus";
-    if (auto client = is_from_bus ? read_credentials(answer) : std::nullopt) {
-        client->is_in_group = self.has_our_group(*client);
-        self.find_names(*client, question.done);
-    } else {
-        question.done(std::nullopt);
-    }
+    auto client = is_from_bus ? read_credentials(answer) : std::nullopt;
+    if (client) client->is_in_group = self.has_our_group(*client);
+    for (const auto& done : question.calls)
+        done(client);
     return 1;
 }
 

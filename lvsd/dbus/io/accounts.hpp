@@ -8,23 +8,17 @@
 
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/dbus/io/places.hpp"
 #include "lvsd/runtime/blocking_worker.hpp"
 
 namespace lvs::dbus {
-
-struct Credentials {    // a client as it was when it connected
-    pid_t process = 0;  // only on the private socket
-    uid_t user = 0;
-    std::vector<gid_t> groups{};
-    bool is_in_group = false;  // kGroup
-    [[nodiscard]] bool is_admin() const { return user == 0 || is_in_group; }
-};
 
 struct Account {
     Credentials credentials{};
@@ -34,16 +28,17 @@ struct Account {
 
 class Accounts {
 public:
-    static constexpr std::size_t kWaitingMax = 48;  // calls that wait for the bus, and likewise for names
+    static constexpr std::size_t kWaitingMax = 48;  // calls: of one connection for the bus, of one user for names
     static constexpr std::chrono::seconds kNameTimeout{3};
-    using Done = std::function<void(const std::optional<Account>&)>;  // absent: the bus does not say
+    using Done = std::function<void(const Account&)>;
+    using OnSender = std::function<void(const std::optional<Credentials>&)>;  // absent: the bus does not say
 
     explicit Accounts(asio::io_context& loop);
 
     [[nodiscard]] std::optional<Credentials> credentials_of(int socket) const;
     // These two call `done` once, at once or later.
     void find_names(const Credentials& client, const Done& done);
-    void find_sender(sd_bus_message* call, const Done& done);  // on the bus
+    void find_sender(sd_bus_message* call, const OnSender& done);  // on the bus
     // These two drop the waiting calls without an answer.
     void on_bus_lost() { questions_.clear(); }
     void stop() { searches_.clear(); }
@@ -51,19 +46,22 @@ public:
 private:
     struct Question {
         Accounts* owner = nullptr;
-        Done done{};
+        std::string sender{};
+        std::vector<OnSender> calls{};
         std::unique_ptr<sd_bus_slot, Freer<sd_bus_slot_unref>> slot{};
     };
     struct Search {
         asio::steady_timer timer;
         Done done;  // null: it has timed out
+        Place place;
     };
     static int on_credentials(sd_bus_message* answer, void* userdata, sd_bus_error* error);
     [[nodiscard]] bool has_our_group(const Credentials& client) const;
 
     asio::io_context& loop_;
-    std::optional<gid_t> group_;  // kGroup, as it was at the start
-    std::list<Question> questions_;
+    std::optional<gid_t> group_;                 // kGroup, as it was at the start
+    std::map<std::string, Question> questions_;  // by sender
+    Places search_places_{{.all = 4 * kWaitingMax, .reserved = kWaitingMax, .per_user = kWaitingMax}};
     std::list<std::shared_ptr<Search>> searches_;  // handlers hold weak pointers
     BlockingWorker worker_{loop_};
 };

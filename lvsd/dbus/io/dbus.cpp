@@ -38,7 +38,7 @@ void BusServer::update(std::shared_ptr<const state::Snapshot> snapshot) {
 }
 
 bool BusServer::is_watched() const {
-    return impl_->published.subscribers != 0 || impl_->published.is_watched_on_bus;
+    return impl_->published.subscribers.is_used() || impl_->published.is_watched_on_bus;
 }
 
 void BusServer::show_trends(const state::Trends& trends) {

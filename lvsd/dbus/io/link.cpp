@@ -34,10 +34,6 @@ Link::Link(asio::io_context& loop, Published& published, Role role, BusPtr bus, 
       stall_timer_(loop),
       on_closed_(std::move(on_closed)) {}
 
-Link::~Link() {
-    if (role_ == Role::client && subscribed_) --published_.subscribers;
-}
-
 Result<void> Link::start() {
     subscribed_ = role_ == Role::bus;
     begin_events();
@@ -78,8 +74,8 @@ std::string Link::claim(sd_bus_message* call) const {
 bool Link::subscribe() {
     if (role_ == Role::bus) published_.is_watched_on_bus = true;
     if (subscribed_) return true;
-    if (published_.subscribers >= kSubscribersMax) return false;
-    ++published_.subscribers;
+    if (client_) subscription_ = published_.subscribers.take(*client_);
+    if (!subscription_) return false;
     subscribed_ = true;
     begin_events();
     return true;

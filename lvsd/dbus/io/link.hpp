@@ -32,11 +32,13 @@ using BusPtr = std::unique_ptr<sd_bus, Freer<sd_bus_close_unref>>;
 
 // The current objects, which all Links share. Owned by BusServer, outlives every Link.
 struct Published {
+    static constexpr std::size_t kSubscribersMax = 16;
     std::unique_ptr<const Objects> objects;
     const state::Trends* trends = nullptr;   // null: there are none
     const events::Stream* events = nullptr;  // null: there are none
     std::function<void(const events::Query&, Reply)> on_timeline;
-    std::size_t subscribers = 0;  // on the private socket
+    Places timeline_readers{{.all = 24, .reserved = 8, .per_user = 8}};
+    Places subscribers{{.all = kSubscribersMax, .reserved = 4, .per_user = 8}};  // on the private socket
     bool is_watched_on_bus = false;
     CommandHandler on_command;
     std::function<void(bool)> before_answer;  // runs before a call is answered, to update `objects`
@@ -50,7 +52,6 @@ public:
         bus,     // our connection to a bus daemon, which limits its clients
         client,  // a client of the private socket; lvsd enforces the limits
     };
-    static constexpr std::size_t kSubscribersMax = 16;
     static constexpr std::size_t kClaimsMax = 256;
     static constexpr std::uint64_t kQueueMax = 64;        // bus: unsent messages before signals wait
     static constexpr std::chrono::seconds kStallMax{10};  // client: closed if it reads nothing for this time
@@ -60,7 +61,6 @@ public:
     // `socket` is a second descriptor of sd-bus's connection. The Link waits on it, and reads a client's bytes from it.
     // It passes these bytes to sd-bus through `feed`, which is not set for the bus.
     Link(asio::io_context& loop, Published& published, Role role, BusPtr bus, Fd socket, Fd feed, Closed on_closed);
-    ~Link();
     Link(const Link&) = delete;
     Link& operator=(const Link&) = delete;
 
@@ -72,15 +72,14 @@ public:
 
     [[nodiscard]] sd_bus* bus() const { return bus_.get(); }
     [[nodiscard]] const Objects& objects() const { return *published_.objects; }
-    [[nodiscard]] const Published& published() const { return published_; }
+    [[nodiscard]] Published& published() const { return published_; }
     [[nodiscard]] Role role() const { return role_; }
     void set_client(const Credentials& client);
     // The person for whom the sender of `call` says that it acts; empty: none. The bus has room for kClaimsMax senders.
     void set_claim(sd_bus_message* call, std::string person);
     [[nodiscard]] std::string claim(sd_bus_message* call) const;
     [[nodiscard]] const std::optional<Credentials>& client() const { return client_; }  // absent: the bus
-    [[nodiscard]] Polkit& polkit() { return published_.polkit; }
-    [[nodiscard]] bool subscribe();  // false: too many already
+    [[nodiscard]] bool subscribe();                                                     // false: too many already
     [[nodiscard]] std::uint64_t unsent() const;
     // Keeps `call` until the returned function is called. That function calls `send` if the link is still open.
     // Meanwhile a client's next request waits.
@@ -119,6 +118,7 @@ private:
     std::vector<std::uint8_t> inbox_;  // read from the client, not yet handed over; at most kChunk
     std::uint64_t sent_event_ = 0;     // the last one sent; the rest waits in the stream until the receiver reads
     bool subscribed_ = false;
+    Place subscription_;  // only on the private socket
     std::optional<Credentials> client_;
     std::list<std::pair<std::string, std::string>> claims_;  // sender and person; the oldest first
     bool reading_ = false;                                   // a wait is pending

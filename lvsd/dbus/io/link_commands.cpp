@@ -104,26 +104,32 @@ void authorize(Link& link, sd_bus_message* m, const Command& command, const Call
         published.on_command(judged, caller, reply);
     };
     if (caller.is_limited) return done({});
-    link.polkit().authorize(link, m, std::visit(Permission(), command), done);
+    link.published().polkit.authorize(link, m, std::visit(Permission(), command), done);
+}
+
+// Calls `known` with the sender of `m`, at once or later, or else refuses the call.
+void identify(sd_bus_message* m, const Reply& reply, const std::function<void(const Credentials&)>& known) {
+    const auto& link = link_of(m);
+    if (link.client()) return known(*link.client());
+    link.published().accounts->find_sender(m, [reply, known](const std::optional<Credentials>& client) {
+        if (client) return known(*client);
+        reply({"", ErrorName::not_authorized, "The bus does not say who calls; use the private socket"});
+    });
 }
 
 int carry_out(sd_bus_message* m, const Command& command) {
     auto& link = link_of(m);
     const auto person = user_option(command).empty() ? link.claim(m) : person_in(user_option(command));
     const auto reply = link.defer(m, send_answer);  // so `m` lives as long as the link is open
-    const auto identified = [weak = link.weak_from_this(), m, command, person,
-                             reply](const std::optional<Account>& account) {
+    const auto named = [weak = link.weak_from_this(), m, command, person, reply](const Account& account) {
         const auto from = weak.lock();
         if (!from || from->bus() == nullptr) return;
-        if (!account)
-            return reply({"", ErrorName::not_authorized, "The bus does not say who calls; use the private socket"});
-        const bool is_limited = !account->credentials.is_admin() && is_open_to_limited(command);
-        authorize(*from, m, command, {user_text(*account, person), is_limited, account->names}, reply);
+        const bool is_limited = !account.credentials.is_admin() && is_open_to_limited(command);
+        authorize(*from, m, command, {user_text(account, person), is_limited, account.names}, reply);
     };
-    if (link.client())
-        link.published().accounts->find_names(*link.client(), identified);
-    else
-        link.published().accounts->find_sender(m, identified);
+    identify(m, reply, [&accounts = *link.published().accounts, named](const Credentials& client) {
+        accounts.find_names(client, named);
+    });
     return 1;
 }
 
@@ -165,7 +171,7 @@ int describe_with_secrets(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /
         if (refusal) return reply(*refusal);
         reply({state::to_json(state::with_secrets(published.objects->snapshot()))});
     };
-    link.polkit().authorize(link, m, {kMayApply, "trace", "", false}, done);
+    link.published().polkit.authorize(link, m, {kMayApply, "trace", "", false}, done);
     return 1;
 }
 
@@ -181,7 +187,12 @@ int read_timeline(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/
     if (r < 0) return r;
     auto& link = link_of(m);
     if (!link.published().on_timeline) return refuse(m, ErrorName::not_ready, "lvsd is starting");
-    link.published().on_timeline(query, link.defer(m, send_answer));
+    const auto reply = link.defer(m, send_answer);
+    identify(m, reply, [&published = link.published(), query, reply](const Credentials& client) {
+        const auto place = published.timeline_readers.take(client);
+        if (!place) return reply({"", ErrorName::limits_exceeded, "too many callers wait for the timeline; try again"});
+        published.on_timeline(query, [reply, place](const Answer& answer) { reply(answer); });
+    });
     return 1;
 }
 

@@ -7,7 +7,6 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <cstring>
 
@@ -112,21 +111,16 @@ void Listener::on_accept(ErrorCode error, asio::local::stream_protocol::socket s
     });
 }
 
-bool Listener::has_room_for(uid_t user, bool may_change) const {
-    if (clients_.size() >= (may_change ? kClientsMax : kClientsMax - kClientsReserved)) return false;
-    const auto same_user = [user](const auto& entry) { return entry.second.user == user; };
-    return user == 0 || static_cast<std::size_t>(std::ranges::count_if(clients_, same_user)) < kClientsPerUserMax;
-}
-
 // Closes connections beyond the limits without a log line: any local user could fill the log.
 void Listener::serve(Fd socket) {
     const auto client = published_.accounts->credentials_of(socket.get());
-    if (!client || !has_room_for(client->user, client->is_admin())) return;
+    const auto place = client ? places_.take(*client) : nullptr;
+    if (!place) return;
     const auto id = next_id_++;
     const auto link = make_link(std::move(socket), id);
     if (!link) return;
     (*link)->set_client(*client);
-    clients_.emplace(id, Client{*link, client->user});
+    clients_.emplace(id, Client{*link, place});
     if (!(*link)->start()) clients_.erase(id);
 }
 

@@ -32,12 +32,11 @@ public:
 private:
     struct Client {
         std::shared_ptr<Link> link;  // a running handler also holds a reference
-        uid_t user = 0;
+        Place place;
     };
     void accept();
     void on_accept(ErrorCode error, asio::local::stream_protocol::socket socket);
     void serve(Fd socket);
-    [[nodiscard]] bool has_room_for(uid_t user, bool may_change) const;
     [[nodiscard]] Result<std::shared_ptr<Link>> make_link(Fd socket, std::uint64_t id);
 
     asio::io_context& loop_;
@@ -46,6 +45,7 @@ private:
     asio::steady_timer pause_;  // after a failed accept (no descriptors left), before the next
     std::string path_;
     std::shared_ptr<const bool> alive_;  // null when stopped: handlers in flight do nothing
+    Places places_{{.all = kClientsMax, .reserved = kClientsReserved, .per_user = kClientsPerUserMax}};
     std::map<std::uint64_t, Client> clients_;
     std::uint64_t next_id_ = 0;
 };

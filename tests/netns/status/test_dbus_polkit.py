@@ -19,7 +19,7 @@ from labkit import topology
 from labkit.waiting import wait_for
 
 POLKITD = Path("/usr/lib/polkit-1/polkitd")
-MONA, ULF, GROUP = 64_801, 64_802, 64_803
+MONA, ULF, GROUP, NOBODY = 64_801, 64_802, 64_803, 65_534
 THROUGH = "lvsd is starting"  # the demo's answer to a caller who may change something
 
 # A machine's own word: members of the group may weigh, but not drain; and nobody moves routers.
@@ -103,9 +103,8 @@ def call(demo, who: int, path: str, interface: str, method: str, *arguments: str
     return done.stdout + done.stderr
 
 
-def owner_pid(demo) -> int:
-    said = demo.busctl("call", "org.freedesktop.DBus", "/", "org.freedesktop.DBus", "GetConnectionUnixProcessID", "s",
-                       "org.freedesktop.PolicyKit1")
+def owner_pid(demo, name="org.freedesktop.PolicyKit1") -> int:
+    said = demo.busctl("call", "org.freedesktop.DBus", "/", "org.freedesktop.DBus", "GetConnectionUnixProcessID", "s", name)
     return int(said.split()[1])
 
 
@@ -248,3 +247,41 @@ def test_may_drain_allows_the_drains_of_one_service_and_nothing_else(directory, 
         assert lvsctl(f"maintenance {one}", 0).returncode == 0
         assert all("has the override `maintenance`" in lvsctl(f"{verb} {one}").stderr for verb in ("drain", "undrain"))
         assert lvsctl(f"enable {one}", 0).returncode == 0
+
+
+# Each argument is USER:CALLS. All calls are in the queue of the bus when lvsd continues. Prints the answer to the last one.
+CROWD = f"""
+import dbus, dbus.lowlevel, os, signal, sys
+pid, method, *crowd = sys.argv[1:]
+signature, arguments = dict(Timeline=("tttu", (0, 0, 0, 1)), CountConnections=("sa{{sv}}", ("site/127.0.0.1:8001", {{}})))[method]
+answers, connections = [], []
+os.kill(int(pid), signal.SIGSTOP)
+try:
+    for user, calls in (map(int, each.split(":")) for each in crowd):
+        os.seteuid(user)
+        connections.append(bus := dbus.bus.BusConnection(os.environ["DBUS_SYSTEM_BUS_ADDRESS"]))
+        os.seteuid(0)
+        for _ in range(calls):
+            message = dbus.lowlevel.MethodCallMessage("{NAME}", "{BASE}", "{NAME}.Manager", method)
+            message.append(*arguments, signature=signature)
+            last = bus.send_message_with_reply(message, answers.append, require_main_loop=False)
+        bus.list_names()
+finally:
+    os.kill(int(pid), signal.SIGCONT)
+last.block()
+print(answers[-1].get_args_list()[0])
+"""
+
+
+@pytest.mark.parametrize("method, member", [("Timeline", '"events"'), ("CountConnections", '"connections"')])
+def test_a_user_with_many_calls_locks_nobody_out(make_cluster, directory, machine, bus, demo, method, member):  # noqa: F811
+    demo.process.kill()
+    node = make_cluster(topology.dr(directors=1, servers=0, clients=1))["d1"]
+    config = directory / "lvsd.toml"
+    config.write_text(SITE + 'may_drain = ["nobody"]')
+    node.start("lvsd", machine.enter("env", f"DBUS_SYSTEM_BUS_ADDRESS={bus.address}", "lvsd", "--config", config,
+                                     "--socket", directory / "real.sock", "--state-dir", directory / "state"))
+    wait_for(lambda: demo.lvsctl("--system", "apply").returncode == 0, DEADLINE, "lvsd takes commands")
+    for other in (0, NOBODY):
+        done = demo.run("/usr/bin/python3", "-c", CROWD, str(owner_pid(demo, NAME)), method, f"{ULF}:30", f"{ULF}:30", f"{other}:1")
+        assert member in done.stdout, done.stdout + done.stderr

@@ -195,10 +195,23 @@ TEST_F(DbusHostile, ASlowSubscriberGetsTheNewestStateNotTheHistory) {
     EXPECT_LT(signals, 2000U) << "changes were not merged";
 }
 
+TEST(Places, NoUserTakesAllAndNoCrowdTakesThoseOfTheAdmins) {
+    Places places({.all = 4, .reserved = 1, .per_user = 2});
+    std::vector held{places.take({.user = 1}), places.take({.user = 1})};
+    EXPECT_FALSE(places.take({.user = 1}));
+    EXPECT_TRUE(held.emplace_back(places.take({.user = 2})));
+    EXPECT_FALSE(places.take({.user = 3}));
+    EXPECT_TRUE(places.take({.user = 3, .is_in_group = true}));
+    EXPECT_TRUE(held.emplace_back(places.take({.user = 0})));
+    EXPECT_FALSE(places.take({.user = 0}));
+    held.clear();
+    EXPECT_FALSE(places.is_used());
+}
+
 TEST_F(DbusHostile, NumberOfSubscribersIsBounded) {
     LVS_NEEDS(rights::is_root());  // another user may not open as many connections
     std::vector<std::unique_ptr<Client>> clients;
-    for (std::size_t i = 0; i < Link::kSubscribersMax; ++i) {
+    for (std::size_t i = 0; i < Published::kSubscribersMax; ++i) {
         clients.push_back(std::make_unique<Client>(socket_));
         const auto answer = call(*clients.back(), kBase, interface_name(Kind::manager), "Subscribe");
         ASSERT_TRUE(answer);

@@ -101,18 +101,11 @@ void TimelineWriter::on_flushed(Flushed flushed) {
 }
 
 void TimelineWriter::read(const events::Query& query, const state::Cluster& cluster, dbus::Reply reply) {
-    constexpr std::size_t kMaxReaders = 16;
-    if (readers_ == kMaxReaders)
-        return reply({"", dbus::ErrorName::limits_exceeded, "too many callers wait for the timeline; try again"});
-    ++readers_;
     flush();
     auto notes = notes_on_absent(cluster);
     if (lost_ != 0) notes.push_back(fmt::format("{} events are missing, because the disk was too slow", lost_));
     worker_.run([shared = timeline_, query, name = director_, notes] { return shared->read(query, name, notes); },
-                [this, send = std::move(reply)](std::string text) {
-                    --readers_;
-                    send({std::move(text)});
-                });
+                [send = std::move(reply)](std::string text) { send({std::move(text)}); });
 }
 
 void TimelineWriter::close() {

@@ -51,8 +51,8 @@ private:
     asio::steady_timer timer_;
     std::string director_, failure_;
     Batch batch_;
-    std::uint64_t lost_ = 0;                 // for lack of room in `batch_`
-    std::size_t flushes_ = 0, readers_ = 0;  // under way
+    std::uint64_t lost_ = 0;   // for lack of room in `batch_`
+    std::size_t flushes_ = 0;  // under way
     bool is_planned_ = false;
 };
 
