@@ -86,6 +86,6 @@ export function events({events, notes, earlier}, more, now) {
         {title: "Director", style: "whole", of: each => each.director},
         {title: "User", style: "whole", of: each => each.details.user ?? ""},
         {title: "Event", style: "text rest", of: eventText},
-    ], [...events].reverse());
+    ], events.filter(each => !each.details.repeat).reverse());
     return [...notes.map(note => remark(note, "warning")), rows, line(earlier && more ? button("Show earlier events", "earlier", more) : "")];
 }

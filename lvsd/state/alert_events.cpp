@@ -41,9 +41,11 @@ void AlertEvents::on_present(Time now, Open& open, const state::Alert& alert, st
         open.due = now + (alert.kind == AlertKind::no_standby ? kRestartPatience : kAlertPatience);
     if (open.has_fired) open.due.reset();
     if (!open.due || now < *open.due) return;
+    const bool is_repeat = open.is_inherited;
     open = {.name = name_of(alert), .is_present = true, .has_fired = true};
     out.push_back(alert_event(open.name, true));
     out.back().reason = alert.detail;
+    if (is_repeat) out.back().details.emplace_back("repeat", "yes");
 }
 
 bool AlertEvents::on_absent(Time now, Open& open, std::vector<Event>& out) {

@@ -60,6 +60,8 @@ public:
             ->type_name("PATTERN");
         app.add_option("--object", objects_, "show only events of a service, server or router whose name matches")
             ->type_name("PATTERN");
+        app.add_flag("--all", shows_repeats_,
+                     "also show repeats: an override on each member, an alert after a restart");
         app.footer("With --json, each event is one object on one line. Standard error says if events may be missing.");
     }
 
@@ -94,6 +96,7 @@ private:
     }
 
     [[nodiscard]] bool is_wanted(const TimelineEvent& each) const {
+        if (!shows_repeats_ && !detail_in(each, "repeat").empty()) return false;
         const std::array names{each.watched.event.object, detail_in(each, "service"), detail_in(each, "server"),
                                detail_in(each, "server_name")};
         return matches(names_, each.watched.name) &&
@@ -103,6 +106,7 @@ private:
     std::string since_, until_;
     std::optional<std::uint64_t> last_;
     std::vector<std::string> names_, objects_;
+    bool shows_repeats_ = false;
 };
 
 constexpr std::array kEventsCommands{

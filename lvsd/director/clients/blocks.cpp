@@ -41,12 +41,12 @@ void Blocks::erase_items(const std::string& network) {
 void Blocks::add(Time now, const BlockedClient& block) {
     erase_items(block.network);
     replica_.overrides().add(now, block);
-    update(now);
+    read_items(now, parse_client_network(block.network));
 }
 
 void Blocks::remove(Time now, const Prefix& network) {
     erase_items(client_text(network));
-    update(now);
+    read_items(now, network);
 }
 
 void Blocks::update(Time now) {
@@ -57,7 +57,8 @@ void Blocks::update(Time now) {
         replica_.overrides().erase(id);
 }
 
-void Blocks::read_items(Time now) {
+// `commanded`: an operator has just blocked or unblocked it on this director.
+void Blocks::read_items(Time now, std::optional<Prefix> commanded) {
     auto& items = replica_.overrides();
     std::map<Prefix, Block> next;
     next_end_ = Time::max();
@@ -75,12 +76,12 @@ void Blocks::read_items(Time now) {
             next_end_ = std::min(next_end_, block.ends);
         }
     }
-    if (read_) emit_changes(now, next);
+    if (read_) emit_changes(now, next, commanded);
     read_ = items.generation<BlockedClient>();
     if (!next.empty() || !in_force().empty()) in_force_.replace(std::move(next));
 }
 
-void Blocks::emit_changes(Time now, const std::map<Prefix, Block>& next) {
+void Blocks::emit_changes(Time now, const std::map<Prefix, Block>& next, std::optional<Prefix> commanded) {
     for (const auto& [network, block] : next) {
         if (const auto known = in_force().find(network); known != in_force().end() && known->second.id == block.id)
             continue;
@@ -88,12 +89,17 @@ void Blocks::emit_changes(Time now, const std::map<Prefix, Block>& next) {
         auto event = block_event(
             item, "block", item.expires == Duration{} ? "is blocked" : "is blocked for " + in_words(item.expires));
         event.reason = item.reason;
+        if (network != commanded) event.details.emplace_back("repeat", "yes");
         event.details.emplace_back("director", item.director);
         if (item.is_forced) event.details.emplace_back("forced", "yes");
         out_.emit(now, by_user(std::move(event), item.user));
     }
-    for (const auto& [network, block] : in_force())
-        if (!next.contains(network)) out_.emit(now, block_event(block.item, "unblock", "is no longer blocked"));
+    for (const auto& [network, block] : in_force()) {
+        if (next.contains(network)) continue;
+        auto event = block_event(block.item, "unblock", "is no longer blocked");
+        if (network != commanded && now < block.ends) event.details.emplace_back("repeat", "yes");
+        out_.emit(now, std::move(event));
+    }
 }
 
 void Blocks::derive(Time now) {

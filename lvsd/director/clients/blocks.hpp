@@ -54,8 +54,8 @@ public:
 
 private:
     void erase_items(const std::string& network);
-    void read_items(Time now);
-    void emit_changes(Time now, const std::map<Prefix, Block>& next);
+    void read_items(Time now, std::optional<Prefix> commanded = {});
+    void emit_changes(Time now, const std::map<Prefix, Block>& next, std::optional<Prefix> commanded);
 
     RunningConfig& config_;
     cluster::Replica& replica_;

@@ -256,6 +256,7 @@ std::vector<events::Event> ServerOrders::update(Time now) {
             set(now, slot, order, ends ? 0 : order->value.id);
             out.push_back(order != nullptr ? override_event(slot.first, order->value.action, order->value.reason)
                                            : override_event(slot.first, slot.second ? "reset-weight" : "enable", ""));
+            out.back().details.emplace_back("repeat", "yes");
             if (order == nullptr) continue;
             out.back().details.emplace_back("director", order->value.director);
             out.back() = by_user(std::move(out.back()), order->value.user);

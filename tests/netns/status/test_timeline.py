@@ -56,6 +56,21 @@ def test_the_events_of_a_dead_director_stay_and_return_to_its_new_disk(nodes):
     wait_for(lambda: marks(second) == both, 20, "d2 has its past again")
 
 
+def test_one_command_is_one_line_with_its_user(nodes):
+    first, second = make_members(nodes, ROUTER + SITE)
+
+    def lines(*options):
+        return [(each["director"], each["details"]["override"], "user" in each["details"])
+                for each in events(second, "--event", "override-changed", *options)]
+
+    commands = [("drain", "web-1"), ("undrain", "web-1"), ("block", "203.0.113.7"), ("unblock", "203.0.113.7")]
+    for words in commands:
+        first.lvsctl(*words)
+    wait_for(lambda: ("d1", "unblock", True) in lines(), 20, "d2 has the events of d1")
+    assert lines() == [("d1", verb, True) for verb, _ in commands]
+    assert ("d2", "drain", True) in lines("--all")
+
+
 def test_a_damaged_or_locked_file_stops_nothing(nodes):
     alone = Member(nodes[0], SITE)
     alone.state.mkdir()

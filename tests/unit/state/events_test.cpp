@@ -42,6 +42,19 @@ TEST(AlertEvents, ALastingUrgentAlertBeginsAndEndsOnce) {
     EXPECT_EQ(events.update(events.deadline().value(), {}).at(0).message, "resolved: two");
 }
 
+TEST(AlertEvents, AfterARestartTheBeginningIsARepeat) {
+    const std::vector<state::Alert> alerts{{"two", "", "", state::AlertKind::two_primaries, true}};
+    const auto begin = [&alerts](AlertEvents& events) {
+        (void)events.update(Time{}, alerts);
+        return events.update(events.deadline().value(), alerts).at(0).details;
+    };
+    AlertEvents former, next;
+    auto details = begin(former);
+    next.inherit({details.at(1).second, "two-primaries", "", "two"});
+    details.emplace_back("repeat", "yes");
+    EXPECT_EQ(begin(next), details);
+}
+
 TEST(AlertEvents, EveryKindMakesThem) {
     std::vector<state::Alert> alerts;
     for (const auto& kind : state::kAlertKinds)
