@@ -17,5 +17,6 @@ add_executable(lvsctl main.cpp outcome.cpp show.cpp watch.cpp apply.cpp draft.cp
     config/config_new.cpp doctor/doctor_command.cpp trace/trace_command.cpp lvsd_program.cpp top/top_command.cpp switchover.cpp
     renew.cpp backup.cpp clients.cpp)
 target_compile_definitions(lvsctl PRIVATE LVSD_LIBEXECDIR="${LVSD_LIBEXECDIR}")
-target_link_libraries(lvsctl PRIVATE lvs_ctl lvs_ctl_new lvs_config CLI11::CLI11 Boost::json PkgConfig::SYSTEMD PkgConfig::NCURSES)
+target_link_libraries(lvsctl PRIVATE lvs_ctl lvs_ctl_new lvs_config lvs_timeline CLI11::CLI11 Boost::json
+    PkgConfig::SYSTEMD PkgConfig::NCURSES)
 install(TARGETS lvsctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

@@ -15,7 +15,7 @@ namespace {
 
 using namespace lvs;
 
-constexpr const char* kDefaultSocket = "/run/lvsd/lvsd.sock";
+using ctl::kDefaultSocket;
 
 constexpr std::span<const ctl::CommandRow> (*kTables[])() = {
     ctl::show_commands,  ctl::top_commands,    ctl::trace_commands,      ctl::doctor_commands,  ctl::watch_commands,

@@ -38,7 +38,7 @@ MAY_INCLUDE = {
     "metrics": {"state"},
     "timeline": {"cluster", "state"},
     "dbus": {"state"},
-    "ctl": {"config", "ipvs", "proxy", "state"},
+    "ctl": {"config", "ipvs", "proxy", "state", "timeline"},
     "announce": {"engine", "ipvs", "peers", "proxy", "state"},
     "preflight": {"config", "firewall", "ipvs", "vrrp"},
     "firewall": {"ipvs"},

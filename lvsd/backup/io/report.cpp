@@ -22,10 +22,11 @@ namespace {
 
 // The output of a line of sh(1), whatever its exit status is.
 std::string output_of(const std::string& line, const Request& request) {
-    constexpr const char* kScript = R"(export LVSCTL="$1" SOCKET="$2"; timeout -k 1 15 sh -c "$0" 2>&1 | head -c 64M)";
+    constexpr const char* kScript =
+        R"(export LVSCTL="$1" SOCKET="$2" STATE="$3"; timeout -k 1 15 sh -c "$0" 2>&1 | head -c 64M)";
     const auto lvsctl = fmt::format("/proc/{}/exe", ::getppid());
-    const auto text =
-        run_program({"/bin/sh", "-c", kScript, line, lvsctl, request.socket}, "", std::chrono::seconds(20));
+    const auto text = run_program({"/bin/sh", "-c", kScript, line, lvsctl, request.socket, request.state_dir}, "",
+                                  std::chrono::seconds(20));
     return text ? *text : to_string(text.error()) + '\n';
 }
 
@@ -103,7 +104,7 @@ std::map<std::string, std::string> report_files(const Request& request) {
         {"status.txt", lvsctl("status --all")},
         {"status.json", lvsctl("status --json 2>/dev/null")},
         {"events.txt", lvsctl("watch --no-follow --last 8192")},
-        {"timeline.txt", lvsctl("events --last 5000")},
+        {"timeline.txt", lvsctl(R"(events --all --last 5000 --state-dir "$STATE")")},
         {"config.txt", loaded.config ? public_settings(*loaded.config) : public_lines("error", loaded.diagnostics)},
         {"check.txt", check_of_file(request)},
         {"journal.txt", public_journal(output_of("journalctl -q -a -u lvsd.service -p info -n 5000 -o json", request))},

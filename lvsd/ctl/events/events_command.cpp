@@ -2,6 +2,7 @@
 //
 // lvsctl events: prints the timeline of the cluster.
 #include <fmt/core.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -11,6 +12,7 @@
 #include "lvsd/ctl/events/timeline.hpp"
 #include "lvsd/ctl/outcome.hpp"
 #include "lvsd/ctl/patterns.hpp"
+#include "lvsd/timeline/io/timeline.hpp"
 
 namespace lvs::ctl {
 namespace {
@@ -62,6 +64,9 @@ public:
             ->type_name("PATTERN");
         app.add_flag("--all", shows_repeats_,
                      "also show repeats: an override on each member, an alert after a restart");
+        app.add_option("--state-dir", state_dir_,
+                       "read the events there if lvsd does not answer; default without --socket: /var/lib/lvsd")
+            ->type_name("PATH");
         app.footer("With --json, each event is one object on one line. Standard error says if events may be missing.");
     }
 
@@ -71,8 +76,8 @@ public:
         if (!read_time(since_, view.now, query.since) || !read_time(until_, view.now, query.until)) return kUsage;
         if (query.until != 0 && query.until < query.since)
             return report_failure("--until is before --since; add the day, as in 'today 4am'", kUsage);
-        const auto timeline = fetch_timeline(context.source, query, last_.value_or(since_.empty() ? 50 : UINT64_MAX),
-                                             [this](const TimelineEvent& each) { return is_wanted(each); });
+        if (state_dir_.empty() && context.source.socket == kDefaultSocket) state_dir_ = "/var/lib/lvsd";
+        const auto timeline = read_events(context.source, query);
         if (!timeline) return report_error(timeline.error());
         std::string lines;
         for (const auto& each : timeline->events)
@@ -84,6 +89,24 @@ public:
     }
 
 private:
+    // From lvsd, or else from its file. If both fail, the error is that of lvsd.
+    [[nodiscard]] Result<Timeline> read_events(const Source& source, const events::Query& query) const {
+        const auto count = last_.value_or(since_.empty() ? 50 : UINT64_MAX);
+        const auto filter = [this](const TimelineEvent& each) { return is_wanted(each); };
+        auto fetched = fetch_timeline(source, query, count, filter);
+        if (fetched || state_dir_.empty()) return fetched;
+        const auto path = state_dir_ + '/' + timeline::kFileName;
+        auto stored = read_timeline(std::bind_front(timeline::Timeline::read_stored, path), query, count, filter);
+        if (!stored) {
+            fmt::print(stderr, "lvsctl: cannot read {}{}\n", printable(stored.error().context),
+                       ::geteuid() == 0 ? "" : "; only root may");
+            return fetched;
+        }
+        stored->notes.push_back(
+            fmt::format("lvsd does not answer, so these events are from {}; other members may have later ones", path));
+        return stored;
+    }
+
     static bool read_time(const std::string& text, state::WallTime now, std::uint64_t& microseconds) {
         if (text.empty()) return true;
         const auto time = parse_past_time(text, now);
@@ -103,7 +126,7 @@ private:
                std::ranges::any_of(names, [this](const std::string& name) { return matches(objects_, name); });
     }
 
-    std::string since_, until_;
+    std::string since_, until_, state_dir_;
     std::optional<std::uint64_t> last_;
     std::vector<std::string> names_, objects_;
     bool shows_repeats_ = false;

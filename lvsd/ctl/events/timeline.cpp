@@ -49,8 +49,7 @@ TimelineEvent timeline_event(LooseJson in, LooseJson page) {
     return out;
 }
 
-Result<boost::json::value> fetch_page(const Connection& connection, const events::Query& query,
-                                      std::uint64_t deadline_us) {
+Result<std::string> fetch_page(const Connection& connection, const events::Query& query, std::uint64_t deadline_us) {
     const auto fill = [&query](sd_bus_message* m) {
         return sd_bus_message_append(m, "tttu", query.since, query.until, query.until_id, query.max);
     };
@@ -59,6 +58,10 @@ Result<boost::json::value> fetch_page(const Connection& connection, const events
     if (!reply) return std::unexpected(reply.error().error);
     const char* text = "";
     (void)sd_bus_message_read(reply->get(), "s", &text);
+    return text;
+}
+
+Result<boost::json::value> parse_page(const std::string& text) {
     boost::system::error_code error;
     auto page = boost::json::parse(text, error);
     if (!LooseJson{page}["events"].value.is_array() || !LooseJson{page}["notes"].value.is_array())
@@ -72,9 +75,17 @@ Result<Timeline> fetch_timeline(const Source& source, events::Query query, std::
                                 const std::function<bool(const TimelineEvent&)>& is_wanted, std::uint64_t deadline_us) {
     const auto connection = Connection::open(source);
     if (!connection) return std::unexpected(connection.error());
+    const auto read_page = [&](const events::Query& rest) { return fetch_page(*connection, rest, deadline_us); };
+    return read_timeline(read_page, query, count, is_wanted);
+}
+
+Result<Timeline> read_timeline(const ReadPage& read_page, events::Query query, std::uint64_t count,
+                               const std::function<bool(const TimelineEvent&)>& is_wanted) {
     Timeline out;
     do {
-        const auto answer = fetch_page(*connection, query, deadline_us);
+        const auto text = read_page(query);
+        if (!text) return std::unexpected(text.error());
+        const auto answer = parse_page(*text);
         if (!answer) return std::unexpected(answer.error());
         const LooseJson page{*answer};
         const auto& list = answer->at("events").get_array();

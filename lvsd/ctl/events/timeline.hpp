@@ -24,7 +24,12 @@ struct Timeline {
     std::vector<std::string> notes;     // sentences on events that may be missing
 };
 
+using ReadPage = std::function<Result<std::string>(const events::Query&)>;  // answers as Timeline() of lvsd/dbus/api.md
+
 // The last `count` wanted events in the span of `query`.
+[[nodiscard]] Result<Timeline> read_timeline(const ReadPage& read_page, events::Query query, std::uint64_t count,
+                                             const std::function<bool(const TimelineEvent&)>& is_wanted);
+// The same from lvsd.
 [[nodiscard]] Result<Timeline> fetch_timeline(const Source& source, events::Query query, std::uint64_t count,
                                               const std::function<bool(const TimelineEvent&)>& is_wanted,
                                               std::uint64_t deadline_us = MethodCall{}.deadline_us);

@@ -13,7 +13,6 @@ namespace {
 
 // `filled`: the bytes that its quota has ever got, with this event.
 constexpr const char* kSchema = R"(
-    PRAGMA trusted_schema = OFF;
     PRAGMA journal_mode = TRUNCATE;
     PRAGMA temp_store = MEMORY;
     PRAGMA cache_size = -256;
@@ -44,15 +43,19 @@ void Store::Closer::operator()(sqlite3_stmt* statement) const {
     sqlite3_finalize(statement);
 }
 
+// A reader asks for write access, too: after a crash of lvsd, SQLite must first roll back its last transaction.
 void Store::open() {
     sqlite3* raw = nullptr;
-    error_ = sqlite3_open_v2(path_.c_str(), &raw, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_EXRESCODE,
-                             nullptr);
+    error_ =
+        sqlite3_open_v2(path_.c_str(), &raw, SQLITE_OPEN_READWRITE | (is_owner_ ? SQLITE_OPEN_CREATE : 0), nullptr);
     database_.reset(raw);
     if (error_ != SQLITE_OK) return;
+    sqlite3_extended_result_codes(raw, 1);
+    sqlite3_busy_timeout(raw, 1000);
+    error_ = sqlite3_exec(raw, "PRAGMA trusted_schema = OFF", nullptr, nullptr, nullptr);
+    if (error_ != SQLITE_OK || !is_owner_) return;
     // Whoever can read the file can also lock it, and so stop the record.
     if (const char* file = sqlite3_db_filename(raw, "main")) ::chmod(file, 0600);
-    sqlite3_busy_timeout(raw, 1000);
     error_ = sqlite3_exec(raw, kSchema, nullptr, nullptr, nullptr);
     if (error_ == SQLITE_ERROR) error_ = SQLITE_CORRUPT;  // the header names an unknown format, or the tables differ
     run("SELECT max(id) FROM events", {}, [this](sqlite3_stmt* row) {
@@ -89,7 +92,7 @@ Result<void> Store::finish() {
     database_.reset();
     const int primary = error & 0xff;
     const bool is_damaged = primary == SQLITE_CORRUPT || primary == SQLITE_NOTADB;
-    if (is_damaged && std::rename(path_.c_str(), (path_ + ".damaged").c_str()) == 0) ++losses_;
+    if (is_damaged && is_owner_ && std::rename(path_.c_str(), (path_ + ".damaged").c_str()) == 0) ++losses_;
     if (error == SQLITE_READONLY_DBMOVED) ++losses_;
     return fail(std::errc::io_error, fmt::format("{}: {}", path_, sqlite3_errstr(error)));
 }

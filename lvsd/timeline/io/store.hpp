@@ -26,6 +26,8 @@ public:
     using Visit = std::function<bool(std::uint64_t id, Record record)>;
 
     Store(std::string path, std::size_t quota_bytes) : path_(std::move(path)), quota_bytes_(quota_bytes) {}
+    // For another program than lvsd, which only reads. It neither creates nor renames the file.
+    explicit Store(std::string path) : path_(std::move(path)), is_owner_(false) {}
 
     // Adds all or none. Skips the known ones, and removes the first arrivals of a quota that is full.
     [[nodiscard]] Result<void> add(const std::vector<Record>& records);
@@ -51,7 +53,8 @@ private:
     void insert(const Record& record);
 
     std::string path_;
-    std::size_t quota_bytes_;
+    std::size_t quota_bytes_ = 0;
+    bool is_owner_ = true;
     std::unique_ptr<sqlite3, Closer> database_;
     std::map<std::string, std::unique_ptr<sqlite3_stmt, Closer>> statements_;
     int error_ = 0;              // an extended result code of SQLite

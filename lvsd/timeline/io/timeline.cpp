@@ -152,6 +152,13 @@ std::string Timeline::read(const events::Query& query, const std::string& direct
                                         {"notes", sentences}});
 }
 
+Result<std::string> Timeline::read_stored(std::string path, const events::Query& query) {
+    Store store(std::move(path));
+    const auto readable = store.visit_span(query, [](std::uint64_t, const Record&) { return false; });
+    if (!readable) return std::unexpected(readable.error());
+    return Timeline(std::move(store)).read(query, "", {});
+}
+
 std::vector<events::AlertName> Timeline::open_alerts(const std::string& director) {
     std::map<std::string, events::AlertName> open;
     (void)store_.visit_alerts(director, [&open](std::uint64_t, const Record& record) {

@@ -15,7 +15,8 @@
 
 namespace lvs::timeline {
 
-inline constexpr std::size_t kMaxUnstored = 20'000;  // own records that wait for the disk; later ones are lost
+inline constexpr const char* kFileName = "events.db";  // in the state directory
+inline constexpr std::size_t kMaxUnstored = 20'000;    // own records that wait for the disk; later ones are lost
 
 class Timeline {
 public:
@@ -32,6 +33,8 @@ public:
     // The answer of Timeline() in lvsd/dbus/api.md. It has about 1 MiB at most.
     [[nodiscard]] std::string read(const events::Query& query, const std::string& director,
                                    std::vector<std::string> notes);
+    // The same without lvsd. Fails if not even the newest event of the span can be read.
+    [[nodiscard]] static Result<std::string> read_stored(std::string path, const events::Query& query);
     // The alerts whose beginning former runs of this director have reported, and not their end.
     [[nodiscard]] std::vector<events::AlertName> open_alerts(const std::string& director);
 
@@ -44,6 +47,7 @@ private:
         std::optional<cluster::WantEvents> question{};  // its open one
         Time question_time{};
     };
+    explicit Timeline(Store store) : store_(std::move(store)), run_(0) {}
     [[nodiscard]] bool check(const Result<void>& done);
     [[nodiscard]] std::optional<cluster::WantEvents> next_question(Clocks now, Peer& peer);
     [[nodiscard]] std::optional<cluster::Events> next_answer(Clocks now, Peer& peer);

@@ -4,6 +4,7 @@
 import json
 import shutil
 import sqlite3
+import tarfile
 from contextlib import closing
 
 import pytest
@@ -69,6 +70,25 @@ def test_one_command_is_one_line_with_its_user(nodes):
     wait_for(lambda: ("d1", "unblock", True) in lines(), 20, "d2 has the events of d1")
     assert lines() == [("d1", verb, True) for verb, _ in commands]
     assert ("d2", "drain", True) in lines("--all")
+
+
+def test_root_reads_the_timeline_after_a_crash_in_a_transaction(nodes, tmp_path):
+    alone = Member(nodes[0], SITE).start()
+    mark(alone, "last words")
+    before = events(alone, "--event", "override-changed")
+    alone.die()
+    with closing(sqlite3.connect(alone.state / "events.db", 20)) as database:
+        database.executescript("PRAGMA cache_size = 1; BEGIN; UPDATE events SET json = zeroblob(100000);")
+        state = shutil.copytree(alone.state, tmp_path / "crashed")
+    alone.lvsctl("report", tmp_path / "report.tgz", "--config", alone.config, "--state-dir", state)
+    with tarfile.open(tmp_path / "report.tgz") as report:
+        text = report.extractfile("lvsd-report/timeline.txt").read().decode()
+    assert "last words" in text and "lvsd does not answer" in text
+    assert events(alone, "--event", "override-changed", "--state-dir", state) == before
+    assert "cannot reach lvsd" in alone.refusal("events"), "the usual file belongs to the usual socket"
+    assert "cannot read" in alone.refusal("events", "--state-dir", tmp_path) and not (tmp_path / "events.db").exists()
+    (tmp_path / "events.db").write_text("damaged" * 1000)
+    assert "not a database" in alone.refusal("events", "--state-dir", tmp_path) and (tmp_path / "events.db").exists()
 
 
 def test_a_damaged_or_locked_file_stops_nothing(nodes):

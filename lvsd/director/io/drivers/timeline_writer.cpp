@@ -38,7 +38,8 @@ TimelineWriter::TimelineWriter(asio::io_context& loop, const std::string& state_
     : callbacks_(std::move(callbacks)),
       on_open_alerts_(std::move(on_open_alerts)),
       run_(random_run()),
-      timeline_(std::make_shared<timeline::Timeline>(state_dir.empty() ? ":memory:" : state_dir + "/events.db", run_)),
+      timeline_(std::make_shared<timeline::Timeline>(
+          state_dir.empty() ? ":memory:" : state_dir + '/' + timeline::kFileName, run_)),
       worker_(loop),
       timer_(loop) {}
 
