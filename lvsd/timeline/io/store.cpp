@@ -156,10 +156,10 @@ Result<void> Store::visit_span(const events::Query& query, const Visit& visit) {
         visit);
 }
 
+// The SQLite of RHEL 9 lacks the operators for JSON. Inside a string of JSON, the quotes would be escaped.
 Result<void> Store::visit_alerts(const std::string& director, const Visit& visit) {
-    return select(
-        "quota = ?1 AND director = ?2 AND iif(json_valid(json), json ->> 'event', '') = 'alert' ORDER BY filled",
-        {static_cast<std::uint64_t>(Quota::directors), director}, visit);
+    return select(R"(quota = ?1 AND director = ?2 AND instr(json, '"event":"alert"') ORDER BY filled)",
+                  {static_cast<std::uint64_t>(Quota::directors), director}, visit);
 }
 
 }  // namespace lvs::timeline

@@ -39,6 +39,21 @@ TEST(Timeline, AFlappingServerFillsNoDiskAndPushesOutNoCommand) {
     std::filesystem::remove(path + "-journal");
 }
 
+TEST(Timeline, FindsTheOpenAlertsAmongOtherEvents) {
+    Timeline timeline(":memory:", 1);
+    std::uint64_t sequence = 0;
+    for (const auto* id : {&ev::alert, &ev::vrrp_state}) {
+        auto event = events::daemon_event(*id, Level::notice, R"("event":"alert")", {{"id", std::string(id->name)}});
+        event.sequence = ++sequence;
+        event.to = "firing";
+        timeline.add(record_of(event, 1, "d1"));
+    }
+    (void)timeline.flush({});
+    const auto open = timeline.open_alerts("d1");
+    ASSERT_EQ(open.size(), 1U);
+    EXPECT_EQ(open[0].id, "alert");
+}
+
 TEST(Timeline, ForgetsTheOldestRuns) {
     Store store(":memory:", kQuotaBytes);
     std::vector<Record> records;
