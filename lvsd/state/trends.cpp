@@ -12,11 +12,10 @@ TrendPoint totals_of(const Service& service) {
     out.active_connections = service.active_connections;
     out.connection_rate = service.traffic.connection_rate;
     out.byte_rate = service.traffic.in_byte_rate + service.traffic.out_byte_rate;
-    for (const auto& route : service.routes) {
-        out.requests += route.responses.requests;
-        out.seconds += route.duration.seconds;
-    }
+    if (service.mode != ServiceMode::http) return out;  // its `responses` count connections
+    out.requests = service.responses.requests;
     out.errors = std::min(out.requests, service.responses.errors);
+    out.seconds = std::chrono::duration<double>(service.responses.time).count();
     return out;
 }
 

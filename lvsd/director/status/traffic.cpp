@@ -52,20 +52,13 @@ const char* fast_path_cause(ipvs::FastPath::Cause cause) {
     return "";
 }
 
-std::uint64_t requests_of(const state::Service& service) {
-    std::uint64_t out = 0;
-    for (const auto& route : service.routes)
-        out += route.responses.requests;
-    return out;
-}
-
 }  // namespace
 
 void RecentRates::fill(state::WallTime counted, state::WallTime now, std::vector<state::Service>& services) {
     auto before = std::exchange(past_, {});
     for (auto& service : services) {
         const bool counts_requests = service.mode == state::ServiceMode::http;
-        const auto total = counts_requests ? requests_of(service) : service.traffic.connections;
+        const auto total = counts_requests ? service.responses.requests : service.traffic.connections;
         if (total == 0) continue;
         const auto read = service.mode == state::ServiceMode::ipvs ? counted : now;
         past_.insert(before.extract(service.name));

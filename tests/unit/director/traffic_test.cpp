@@ -27,9 +27,9 @@ TEST(RecentRates, CountRequestsOnOpenConnectionsWithoutTheKernel) {
     RecentRates recent;
     std::vector<state::Service> services(1);
     services[0].mode = state::ServiceMode::http;
-    services[0].routes.emplace_back().responses.requests = 1;
+    services[0].responses.requests = 1;
     recent.fill({}, state::WallTime(std::chrono::seconds(1000)), services);
-    services[0].routes[0].responses.requests = 23;
+    services[0].responses.requests = 23;
     recent.fill({}, state::WallTime(std::chrono::seconds(1002)), services);
     EXPECT_THAT(services[0].recent_rates, testing::Contains(11));
 }

@@ -13,10 +13,10 @@ Snapshot after_requests(int second, std::uint64_t requests, std::size_t services
     for (std::size_t i = 0; i < services; ++i) {
         auto& service = out.services.emplace_back();
         service.name = std::to_string(i);
-        auto& route = service.routes.emplace_back();
-        route.responses.requests = requests;
+        service.mode = ServiceMode::http;
+        service.responses.requests = requests;
         service.responses.errors = requests / 10;
-        route.duration.seconds = static_cast<double>(requests) / 4;
+        service.responses.time = std::chrono::milliseconds(250 * requests);
     }
     return out;
 }
