@@ -26,13 +26,19 @@ bool is_plain(std::string_view text) {
     return text.size() <= kLongest && std::ranges::none_of(text, is_special);
 }
 
-std::optional<Resource> overview(std::string_view query, const state::Snapshot& snapshot) {
+std::optional<Resource> selected(const ReadStatus& status, const state::Selection& selection) {
+    const auto snapshot = status();
+    if (!snapshot) return std::nullopt;
+    return Resource{kJson, to_json(overview_of(*snapshot, selection))};
+}
+
+std::optional<Resource> overview(std::string_view query, const ReadStatus& status) {
     const auto filter = parameter(query, "filter");
     const auto order = state::from_word<state::SortOrder>(parameter(query, "order"));
     const auto first = parse_number(parameter(query, "first"));
     if (!is_plain(filter) || !order || !first || *first > UINT32_MAX) return std::nullopt;
     const state::Selection selection{'*' + filter + '*', *order, static_cast<std::uint32_t>(*first), kPageServices};
-    return Resource{kJson, to_json(overview_of(snapshot, selection))};
+    return selected(status, selection);
 }
 
 std::string_view content_type_of(std::string_view path) {
@@ -42,15 +48,13 @@ std::string_view content_type_of(std::string_view path) {
 
 }  // namespace
 
-std::optional<Resource> page_resource(std::string_view target, const state::Snapshot& snapshot,
-                                      const state::Trends& trends) {
+std::optional<Resource> page_resource(std::string_view target, const ReadStatus& status, const state::Trends& trends) {
     const auto path = target.substr(0, target.find('?'));
     const auto query = target.substr(std::min(path.size() + 1, target.size()));
     const auto name = parameter(query, "name");
-    if (path == "/overview.json") return overview(query, snapshot);
-    if (path == "/service.json" && is_plain(name))
-        return Resource{kJson, to_json(overview_of(snapshot, {name, state::SortOrder::name, 0, 1, true}))};
-    if (path == "/trend.json") return Resource{kJson, to_json(trends.of(name))};
+    if (path == "/overview.json") return overview(query, status);
+    if (path == "/service.json" && is_plain(name)) return selected(status, {name, state::SortOrder::name, 0, 1, true});
+    if (path == "/trend.json" && status()) return Resource{kJson, to_json(trends.of(name))};
     for (const auto& file : page_files())
         if (file.path == path) return Resource{content_type_of(path), std::string(file.text)};
     return std::nullopt;

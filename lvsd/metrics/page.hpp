@@ -3,6 +3,8 @@
 // The page of etc/cockpit without Cockpit: its files, and the JSON that it reads. No request changes anything. Pure.
 #pragma once
 
+#include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -25,11 +27,14 @@ struct Resource {
 
 inline constexpr std::uint32_t kPageServices = 50;  // in one answer
 
+// Makes a fresh snapshot, which takes time and updates the trends. Null: lvsd has none yet.
+using ReadStatus = std::function<std::shared_ptr<const state::Snapshot>()>;
+
 // The resource at a request target (RFC 9110, 7.1). Absent: there is none, or its query is wrong.
 //   /overview.json?filter=F&order=O&first=N    as Overview() of lvsd/dbus/api.md, without servers
 //   /service.json?name=S                       the same for one service, with its servers
 //   /trend.json?name=S                         as Trend()
-[[nodiscard]] std::optional<Resource> page_resource(std::string_view target, const state::Snapshot& snapshot,
+[[nodiscard]] std::optional<Resource> page_resource(std::string_view target, const ReadStatus& status,
                                                     const state::Trends& trends);
 
 }  // namespace lvs::metrics

@@ -93,9 +93,11 @@ metrics::Exposition OperatorIo::scrape(metrics::Format format) {
 }
 
 std::optional<metrics::Resource> OperatorIo::page(std::string_view target) {
-    refresh_(true);
-    const auto& shown = publisher_.shown();
-    return shown ? metrics::page_resource(target, *shown, trends_) : std::nullopt;
+    const auto status = [this] {
+        refresh_(true);
+        return publisher_.shown();
+    };
+    return metrics::page_resource(target, status, trends_);
 }
 
 void OperatorIo::show(StatusPublisher::Snapshot snapshot) {

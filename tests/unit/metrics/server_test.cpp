@@ -105,6 +105,20 @@ std::string expected(const std::shared_ptr<const state::Snapshot>& snapshot, For
     return out;
 }
 
+TEST(Page, ReadsTheStatusOnlyForItsJson) {
+    int reads = 0;
+    const auto status = [&reads] {
+        ++reads;
+        return std::make_shared<const state::Snapshot>();
+    };
+    EXPECT_TRUE(page_resource("/", status, {}));
+    EXPECT_FALSE(page_resource("/nothing", status, {}));
+    EXPECT_FALSE(page_resource("/overview.json?order=wrong", status, {}));
+    EXPECT_EQ(reads, 0);
+    EXPECT_TRUE(page_resource("/service.json?name=web", status, {}));
+    EXPECT_EQ(reads, 1);
+}
+
 TEST_F(ServerTest, ServesTheMetrics) {
     listen();
     const auto answer = ask("GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n");
