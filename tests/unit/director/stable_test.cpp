@@ -10,6 +10,7 @@
 #include "checkers/io/client.hpp"
 #include "lvsd/base/codec.hpp"
 #include "lvsd/cluster/store.hpp"
+#include "lvsd/director/clients/blocks.hpp"
 #include "lvsd/director/cluster/primaries.hpp"
 #include "lvsd/director/status/cluster_status.hpp"
 #include "lvsd/peers/message.hpp"
@@ -89,6 +90,9 @@ TEST(Stable, MessagesOfTheReplicationLink) {
     expect_stable<Message>("finish", Finish{1});
     expect_stable<Message>("count", CountConnections{1, "web/10.0.0.1:80"});
     expect_stable<Message>("counted", Counted{1, 2, true, false, true});
+    expect_stable<Message>("want-events", WantEvents{{{1, 2}}, 3});
+    expect_stable<Message>("events", Events{{{1, 2, "lb-a", 3, 4, "{}"}}, 5, 6, 7, 8s});
+    static_assert(std::variant_size_v<Message> == 15, "record the new message here");
     expect_stable("bundle", Bundle{{{"name", "text", true}}, {"*.toml"}});
     expect_same("bundle-hash", blob_of({{{"name", "text", true}}, {"*.toml"}})->hash);
     expect_same("secret", secret_of("key"));
@@ -100,6 +104,7 @@ TEST(Stable, ItemsOfTheReplicatedSets) {
     expect_stable_item(ServerOrder{1, server, "drain", "reason", 2, 3s, 4s, "lb-a", {5}, {"old", "", kEnd, ""}});
     expect_stable_item(AddedServer{server, 1, "route"});
     expect_stable_item(DeposedServer{server, kEnd});
+    expect_stable_item(BlockedClient{"192.0.2.0/24", 1s, "reason", "user", "lb-a", true});
     expect_stable_item(cluster::Member{1, "lb-a", kSix});
     expect_stable_item(cluster::RemovedMember{1});
     expect_stable_item(cluster::NextKey{"key", "replaces", true});
@@ -127,6 +132,11 @@ peers::Message some_message(peers::Kind kind) {
     if (kind == choices) out.choices = {{5, 6, peers::Rank::former_master}};
     if (kind == sources) out.sources = {{5, kSix, model::Multicast::dropped}};
     if (kind == vote) out.vote = {peers::Vote::Kind::promise, 5s, peers::Standing::serving, {kSix}, {6}};
+    if (kind == stances) {
+        out.stances = {
+            {5, 6, true, false, true, 7, 8, false, true, 9, peers::Reach{2}, 10, "x", 11s, true, 12, {kSix}}};
+        out.addresses = {kEnd.address};
+    }
     out.is_final = kind == bye;
     out.is_mutual = kind == report;
     if (kind == report)
@@ -152,7 +162,7 @@ peers::Message some_message(peers::Kind kind) {
 }
 
 TEST(Stable, MessagesOfTheClusterLink) {
-    for (std::uint8_t kind = 1; kind <= 8; ++kind) {
+    for (std::uint8_t kind = 1; kind <= 10; ++kind) {
         SCOPED_TRACE(int{kind});
         const auto message = some_message(peers::Kind{kind});
         const auto written = peers::write(message, "key");
@@ -160,13 +170,6 @@ TEST(Stable, MessagesOfTheClusterLink) {
         const auto former = recorded("datagram-" + std::to_string(kind), present);
         EXPECT_TRUE(peers::read(cluster::bytes_of(former), "key") == message);
     }
-}
-
-TEST(Stable, AVote) {
-    const auto message = some_message(peers::Kind::vote);
-    const auto written = peers::write(message, "key");
-    const auto former = recorded("datagram-10", std::string(written.begin(), written.end()));
-    EXPECT_TRUE(peers::read(cluster::bytes_of(former), "key") == message);
 }
 
 // With another digest, the directors report another configuration during an upgrade. With another place, a router does
