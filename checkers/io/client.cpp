@@ -384,8 +384,10 @@ void WorkerClient::on_ask(std::size_t worker, const wire::Ask& ask) {
 
 namespace {
 
-std::string key_of(const CheckSpec& spec) {
-    return "check " + std::to_string(identity(spec));
+// Clients share the runner, and one must not cancel the same check of another.
+std::string key_of(const void* client, const CheckSpec& spec) {
+    return "check " + std::to_string(identity(spec)) + " of " +
+           std::to_string(reinterpret_cast<std::uintptr_t>(client));
 }
 
 }  // namespace
@@ -406,7 +408,7 @@ void WorkerClient::run_command(std::uint32_t number, Slot& slot) {
         const auto place = place_of(number);
         workers_[place.worker]->send(wire::encode(wire::CommandDone{place.id, end}));
     };
-    runner_->run(key_of(slot.spec), std::move(command), std::move(done));
+    runner_->run(key_of(this, slot.spec), std::move(command), std::move(done));
 }
 
 void WorkerClient::send_file(std::uint32_t number, Slot& slot) {
@@ -427,7 +429,7 @@ void WorkerClient::send_file(std::uint32_t number, Slot& slot) {
 // Ends the command and the file watch of a slot that will be removed.
 void WorkerClient::release_runner(Slot& slot) const {
     if (!runner_ || !slot.plan) return;
-    if (slot.plan->transport() == Transport::command) runner_->cancel(key_of(slot.spec));
+    if (slot.plan->transport() == Transport::command) runner_->cancel(key_of(this, slot.spec));
     if (slot.watch) runner_->unwatch(*slot.watch);
 }
 

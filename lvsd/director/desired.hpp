@@ -61,6 +61,11 @@ struct DesiredRouters {
     std::set<std::string> held;  // routers that start as held
 };
 
+struct TrackerTrials {  // trackers of a new configuration that are no checks; each is answered with a TrialRun
+    std::map<model::CheckId, model::Tracker> trackers{};
+    model::Global global{};  // the new one
+};
+
 using ClaimRuns = std::map<ClaimId, runner::Command>;  // each runs once, and is killed if it leaves the map
 
 struct Probes {                                             // find out which neighbors answer
@@ -104,6 +109,7 @@ struct Desired {
     bool needs_module = false;                // for late binding, although the table is empty
 
     Versioned<std::vector<engine::CheckWanted>> checks, trials;
+    Versioned<TrackerTrials> tracker_trials;
     Versioned<std::vector<proxy::Service>> proxy;  // Outbox::pools has its changes within a generation
     Versioned<std::vector<std::string>> ticket_secrets;
     Versioned<proxy::Moves> moves;

@@ -108,7 +108,7 @@ struct CheckSkipped {  // this machine could not run it, so the run says nothing
     std::string reason;
 };
 
-struct TrialRun {  // a check in Desired::trials has run
+struct TrialRun {  // answers Desired::trials and Desired::tracker_trials
     model::CheckId id{};
     engine::Verdict verdict;
 };

@@ -148,6 +148,8 @@ std::string reason_to_force(std::uint8_t percent, const Plan& plan) {
         return fmt::format("{} of {} virtual addresses would go, but `max_removed_percent` is {}",
                            plan.addresses_removed.size(), plan.addresses_before, percent);
     if (!plan.unserved.empty()) return plan.unserved.front();
+    for (const auto& fault : plan.faults)
+        if (fault.needs_force) return fault.sentence;
     return {};
 }
 
@@ -189,6 +191,7 @@ Plan make_plan(Time now, const Engine& engine, const model::Config& next, const 
     out.removed = preview.servers_removed;
     out.before = preview.servers_before;
     out.unresolved = facts.unresolved;
+    out.faults = facts.faults;
     out.uncertified = facts.uncertified;
     out.self_check_error = facts.self_check_error;
     plan_addresses(out, engine, next, facts.interfaces);
@@ -219,6 +222,8 @@ std::vector<std::string> warnings(const Plan& plan) {
         if (!sum.reason.empty()) out.push_back(to_string(sum));
     for (const auto& name : plan.unresolved)
         out.push_back(name + " has no address, so its server is not used");
+    for (const auto& fault : plan.faults)
+        out.push_back(fault.sentence);
     std::ranges::move(revived_lines(plan), std::back_inserter(out));
     return out;
 }
@@ -257,6 +262,8 @@ std::vector<std::string> lines(const Plan& plan) {
         out.push_back("! " + line);
     for (const auto& name : plan.uncertified)
         out.push_back("- certificate for " + name);
+    for (const auto& fault : plan.faults)
+        if (fault.sentence != plan.guard || !plan.advises_force) out.push_back("! " + fault.sentence);
     if (plan.needs_force() && plan.advises_force)
         out.push_back(fmt::format("! {}: `lvsctl apply` needs --force", plan.guard));
     return out;

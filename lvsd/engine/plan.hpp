@@ -35,6 +35,11 @@ struct TrialSummary {  // the servers of one service that have new or changed ch
     std::string reason{};  // why the first server failed
 };
 
+struct PlanFault {  // a part of the new configuration that would not work on this machine
+    std::string sentence;
+    bool needs_force = true;
+};
+
 struct Plan {
     std::vector<ipvs::Command> kernel;                     // in the order in which they would be carried out
     std::map<ipvs::ServiceKey, std::string> vias;          // the names of the via entries in `kernel`
@@ -50,6 +55,7 @@ struct Plan {
     std::string self_check_error;          // why this director could not serve the new configuration
     std::vector<CheckWanted> new_checks;   // the checks that a trial can run
     std::vector<TrialSummary> trials;
+    std::vector<PlanFault> faults;
     bool depends_on_trials = false;     // a working service or route has only servers with new checks afterwards
     std::vector<std::string> unserved;  // sentences: a working service or route loses its last server or TLS
     std::string guard;                  // why the reload has to be forced; empty: it need not be
@@ -74,6 +80,7 @@ struct PlanFacts {
     bool is_stock = false;                   // the kernel's own IPVS module is loaded
     Audience reader = Audience::everybody;   // the plan hides the values that it may not see
     bool is_rollback = false;
+    std::vector<PlanFault> faults{};
 };
 // `next` has addresses in place of host names.
 [[nodiscard]] Plan make_plan(Time now, const Engine& engine, const model::Config& next, const PlanFacts& facts);

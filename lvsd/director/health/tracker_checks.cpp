@@ -8,6 +8,14 @@
 
 namespace lvs::director {
 
+engine::CheckWanted TrackerChecks::check_of(const model::Tracker& tracker, model::CheckId id) {
+    auto check = tracker.check;
+    const Endpoint target{check.address.value_or(IpAddress::from_v4(0x7f000001)), check.port.value_or(0)};
+    check.address.reset();
+    check.port.reset();
+    return {id, std::move(check), target};
+}
+
 void TrackerChecks::configure(const std::vector<model::Tracker>& trackers, std::vector<engine::CheckWanted>& checks) {
     auto before = std::exchange(checks_, {});
     for (const auto& tracker : trackers) {
@@ -16,11 +24,7 @@ void TrackerChecks::configure(const std::vector<model::Tracker>& trackers, std::
         auto& tracked = checks_[tracker.check];
         if (tracked.id == model::CheckId{}) tracked.id = model::CheckId{next_id_++};
         tracked.tracker = tracker.name;
-        auto check = tracker.check;
-        const Endpoint target{check.address.value_or(IpAddress::from_v4(0x7f000001)), check.port.value_or(0)};
-        check.address.reset();
-        check.port.reset();
-        checks.push_back({tracked.id, std::move(check), target});
+        checks.push_back(check_of(tracker, tracked.id));
     }
     for (const auto& [check, removed] : before)
         skipped_.edit().erase(removed.id);

@@ -14,6 +14,9 @@ namespace lvs::director {
 
 class TrackerChecks {
 public:
+    static constexpr std::uint32_t kFirstId = 1U << 31U;  // between the ids of the engine and those of SourceChecks
+    [[nodiscard]] static engine::CheckWanted check_of(const model::Tracker& tracker, model::CheckId id);
+
     // Appends its checks to `checks`. An unchanged check keeps its id and its result, also under another name.
     void configure(const std::vector<model::Tracker>& trackers, std::vector<engine::CheckWanted>& checks);
     // These return false if the check is not one of a tracker.
@@ -36,7 +39,7 @@ private:
     [[nodiscard]] Checks::iterator find(model::CheckId id);
 
     Checks checks_;
-    std::uint32_t next_id_ = 1U << 31U;  // between the ids of the engine and those of SourceChecks
+    std::uint32_t next_id_ = kFirstId;
     Versioned<std::map<model::CheckId, std::string>> skipped_;  // with the reason
 };
 

@@ -38,6 +38,7 @@ public:
     void set_tracker_results(const DesiredRouters& desired, const TrackerResults& results) override {
         routers_.set_results(desired, results);
     }
+    void reconcile_tracker_trials(const TrackerTrials& trials) override { routers_.reconcile_trials(trials); }
     void set_masters(const std::set<std::string>& masters) override { conflicts_.set_masters(masters); }
     void set_advert_members(const std::vector<model::AdvertMember>& members) override;
     void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes) override;

@@ -76,6 +76,7 @@ public:
     virtual void configure_addresses(const model::Config& config) = 0;
     virtual void reconcile_routers(const DesiredRouters& routers, const TrackerResults& results) = 0;
     virtual void set_tracker_results(const DesiredRouters& routers, const TrackerResults& results) = 0;
+    virtual void reconcile_tracker_trials(const TrackerTrials& trials) = 0;
     virtual void set_masters(const std::set<std::string>& routers) = 0;
     virtual void set_advert_members(const std::vector<model::AdvertMember>& members) = 0;
     virtual void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes) = 0;

@@ -54,7 +54,7 @@ Loop::Generations Loop::generations_of(const Desired& desired) {
     out.kernel = desired.kernel.generation;
     out.blocked = desired.blocked.generation;
     out.checks = desired.checks.generation;
-    out.trials = desired.trials.generation;
+    out.trials = desired.trials.generation + desired.tracker_trials.generation;
     out.proxy = desired.proxy.generation;
     out.moves = desired.moves.generation;
     out.ticket_secrets = desired.ticket_secrets.generation;
@@ -106,7 +106,10 @@ void Loop::reconcile_running(const Generations& next) {
     if (next.config != applied_.config || next.kernel != applied_.kernel) drivers_.ipvs.reconcile_sync_daemons();
     if (next.kernel != applied_.kernel) drivers_.ipvs.reconcile_kernel_settings();
     if (next.blocked != applied_.blocked) drivers_.clients.reconcile_blocks(desired_.blocked.value);
-    if (next.trials != applied_.trials) drivers_.checks.reconcile_trials(desired_.trials.value, global);
+    if (next.trials != applied_.trials) {
+        drivers_.checks.reconcile_trials(desired_.trials.value, global);
+        drivers_.addresses.reconcile_tracker_trials(desired_.tracker_trials.value);
+    }
     if (next.checks != applied_.checks) drivers_.checks.reconcile_checks(desired_.checks.value, global);
     if (next.ticket_secrets != applied_.ticket_secrets)
         drivers_.proxy.set_ticket_secrets(desired_.ticket_secrets.value);

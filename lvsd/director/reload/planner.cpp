@@ -44,9 +44,13 @@ bool Planner::advance(Time now, Reload& reload, const Observed& observed) {
     using enum Reload::Stage;
     const auto has_result = [](const auto& trial) { return trial.second.has_value(); };
     if (reload.stage == resolving && has_addresses(now, reload) && (reload.table || !reload.needs_table)) {
+        const bool may_try = reload.reader == Audience::admins;
+        if (may_try && reload.role != Reload::Role::follower) reload.trackers = {engine_, reload.next(config_)};
+        const bool tries_trackers = !reload.trackers.has_all_results();
         make_plan(now, reload, observed, {});
-        if (reload.plan.new_checks.empty() || reload.reader != Audience::admins) return true;
-        if (reload.applies() && !reload.plan.depends_on_trials) {  // only the plan without trials can show that
+        if (!may_try || (reload.plan.new_checks.empty() && !tries_trackers)) return true;
+        // Only the plan without trials can show whether it depends on them.
+        if (reload.applies() && !reload.plan.depends_on_trials && !tries_trackers) {
             // This reload does not wait for checks, but it repeats what its plan has reported.
             if (!planned_trials_.empty() && now - planned_ < kTrialsLast)
                 make_plan(now, reload, observed, std::exchange(planned_trials_, {}));
@@ -54,7 +58,7 @@ bool Planner::advance(Time now, Reload& reload, const Observed& observed) {
         }
         auto& checks = reload.plan.new_checks;
         checks.resize(std::min(checks.size(), kMaxTrials));
-        Duration longest{};
+        auto longest = tries_trackers ? kLongestTrial : Duration{};
         for (const auto& wanted : checks) {
             reload.trials[wanted.id];
             longest = std::max(longest, wanted.check.timeout);
@@ -62,7 +66,8 @@ bool Planner::advance(Time now, Reload& reload, const Observed& observed) {
         reload.stage = trying;
         reload.deadline = now + std::min(longest + kTrialStart, kLongestTrial);
     }
-    if (reload.stage == trying && (reload.deadline <= now || std::ranges::all_of(reload.trials, has_result))) {
+    const bool is_tried = std::ranges::all_of(reload.trials, has_result) && reload.trackers.has_all_results();
+    if (reload.stage == trying && (reload.deadline <= now || is_tried)) {
         planned_ = now;
         planned_trials_.clear();
         for (const auto& wanted : reload.plan.new_checks) {
@@ -115,7 +120,8 @@ void Planner::make_plan(Time now, Reload& reload, const Observed& observed, std:
                             .kinds = checkers::kinds(),
                             .is_stock = host_.facts().full_nat.is_stock(),
                             .reader = reload.reader,
-                            .is_rollback = reload.purpose == Reload::Purpose::rollback};
+                            .is_rollback = reload.purpose == Reload::Purpose::rollback,
+                            .faults = reload.trackers.faults()};
     if (!reload.knows_certificates()) facts.uncertified.clear();
     auto addresses = config_.names().known_for(reload.next(config_));
     for (const auto& [key, answer] : reload.answers) {

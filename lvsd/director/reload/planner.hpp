@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Makes the plan of a reload: it looks up the host names, and tries the new checks. It changes nothing that runs.
+// Makes the plan of a reload: it looks up the host names, and tries the new checks and trackers. It changes nothing that runs.
 // Pure. Owner: the Reloader.
 #pragma once
 

@@ -3,10 +3,11 @@
 // One request for a plan, an apply or a rollback. It goes through these stages, and a dry run ends after `trying`. The stages
 // in brackets are those of a rollout.
 //
-//   waiting ─► loading ─► [distributing] ─► resolving (host names) ─► trying (new checks) ─► [planned ─► accepted]
+//   waiting ─► loading ─► [distributing] ─► resolving (host names) ─► trying (checks, trackers) ─► [planned ─► accepted]
 //   ─► probing (this machine) ─► commit ─► [switched]
 //
-// Files: reloader.cpp (the queue and the stages), planner.cpp (`resolving` and `trying`), rollouts.cpp (the other directors).
+// Files: reloader.cpp (the queue and the stages), planner.cpp (`resolving` and `trying`), rollouts.cpp (the other directors),
+// new_trackers.cpp (the trackers to try).
 #pragma once
 
 #include <map>
@@ -15,6 +16,7 @@
 #include <vector>
 
 #include "lvsd/director/config/running_config.hpp"
+#include "lvsd/director/reload/new_trackers.hpp"
 #include "lvsd/engine/plan.hpp"
 
 namespace lvs::director {
@@ -54,6 +56,7 @@ struct Reload {
     std::optional<ConfigLoaded> candidate{};
     LookupAnswers answers{};
     std::map<model::CheckId, std::optional<engine::Trial>> trials{};
+    NewTrackers trackers{};
     bool needs_table = false;  // lvsd does not use IPVS yet, so it does not know the entries of other programs
     std::optional<ipvs::Table> table{};
     Deadline deadline{};  // ends this stage

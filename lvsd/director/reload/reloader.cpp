@@ -122,6 +122,7 @@ void Reloader::on_table(ipvs::Table table) {
 void Reloader::on_trial(const TrialRun& run) {
     if (reloads_.empty()) return;
     auto& reload = reloads_.front();
+    reload.trackers.on_trial(run);
     const auto& checks = reload.plan.new_checks;
     const auto check = std::ranges::lower_bound(checks, run.id, {}, &engine::CheckWanted::id);
     if (const auto trial = reload.trials.find(run.id);
@@ -315,8 +316,10 @@ void Reloader::take_trials(Time now, const Reload& reload) {
 void Reloader::derive() {
     desired_.is_reloading = std::ranges::any_of(reloads_, &Reload::is_signal);
     const bool tries = !reloads_.empty() && reloads_.front().stage == Reload::Stage::trying;
-    if (tries == desired_.trials.value.empty())
-        desired_.trials.replace(tries ? reloads_.front().plan.new_checks : std::vector<engine::CheckWanted>());
+    if (std::exchange(is_trying_, tries) == tries) return;
+    desired_.trials.replace(tries ? reloads_.front().plan.new_checks : std::vector<engine::CheckWanted>());
+    if (tries) std::ranges::copy(reloads_.front().trackers.checks(), std::back_inserter(desired_.trials.edit()));
+    desired_.tracker_trials.replace(tries ? reloads_.front().trackers.others() : TrackerTrials());
 }
 
 bool Reloader::has_rollout() const {

@@ -83,6 +83,7 @@ private:
     Planner planner_;
     Rollouts rollouts_;
     std::deque<Reload> reloads_;  // the first one runs
+    bool is_trying_ = false;      // Desired has its trials
     Versioned<Attempt> last_attempt_;
 };
 

@@ -7,9 +7,10 @@ import signal
 
 import pytest
 
-from _members import S1, S2, config, overrides, rig, weights  # noqa: F401
+from _members import S1, S2, VIP, config, overrides, rig, weights  # noqa: F401
 from labkit import topology
 from labkit.director import Member
+from labkit.routers import holds
 from labkit.waiting import wait_for
 
 ONE, TWO, API = (f"127.0.0.1:{port}" for port in (8001, 8002, 8003))
@@ -93,6 +94,37 @@ def test_a_restore_has_a_dry_run_and_a_record(alone):
     assert alone.config.read_text() == changed
     as_alice(alone, "restore", archive, "--force")
     assert "restored from a backup" in events_of(alone.start())
+
+
+def tracking(keys, track="t"):
+    return config(router=f'track = ["{track}"]', more=f"[tracker.t]\n{keys}\n")
+
+
+def test_a_tracker_that_is_down_on_the_master_needs_force(rig):  # noqa: F811
+    first, second = rig.members()
+    script = 'script = ["/bin/{}"]\ntimeout = "60s"'.format
+    check = 'check = {{ kind = "script", command = ["/bin/{}"], timeout = "60s" }}'.format
+    for wrong, why, right in [
+            ('interface = "eht0"', "eht0 does not exist", 'interface = "eth0"'),
+            ('interface = "lo"\naddress = "10.1.1.1"', "not have 10.1.1.1", 'interface = "lo"\naddress = "127.0.0.1"'),
+            ('file = "/absent"', "cannot be read", 'file = "/etc/passwd"'),
+            ('process = "absent"', "no process absent", 'process = "lvsd"'),
+            ('route = "10.1.0.0/16"', "no usable route", 'route = "10.1.0.0/16"\ninvert = true'),
+            (script("false"), "status 1", script("true")), (check("false"), "status 1", check("true"))]:
+        second.config.write_text(tracking(wrong))
+        refusal = second.refusal("apply")
+        assert why in refusal and "could not stay master of web" in refusal
+        second.config.write_text(tracking(right))
+        assert "would be down" not in second.lvsctl("apply", "--dry-run").stdout
+    second.config.write_text(tracking(script("false"), "t weight -10"))
+    second.lvsctl("apply")
+    second.config.write_text(tracking(script("false")))
+    plan = second.lvsctl("plan", check=False).stdout
+    assert "could not become master of web" in plan and "d1 would refuse: tracker t would be down" in plan
+    assert holds(first.node, VIP)
+    second.lvsctl("apply", "--force")
+    wait_for(lambda: not holds(first.node, VIP), 20, "the plan was right")
+    second.lvsctl("rollback")
 
 
 def test_other_directors_have_a_say_and_learn_the_user(rig):  # noqa: F811

@@ -294,6 +294,7 @@ private:
     void run_checks(const std::vector<model::CheckId>& ids);
 
     void reconcile_routers(const director::DesiredRouters& routers, const TrackerResults& results) override;
+    void reconcile_tracker_trials(const director::TrackerTrials&) override {}  // it tracks only services and checks
     void set_tracker_results(const director::DesiredRouters& routers, const TrackerResults& results) override;
     void read_roles() override;
     void reconcile_exports(const announce::Exports& exports, Duration) override { host_.exports = exports; }

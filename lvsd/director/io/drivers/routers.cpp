@@ -9,9 +9,30 @@
 
 #include "lvsd/director/health/self_check.hpp"
 #include "lvsd/director/io/drivers/notifier.hpp"
+#include "lvsd/preflight/io/host_facts.hpp"
 #include "lvsd/runtime/route.hpp"
 
 namespace lvs::director {
+namespace {
+
+// For a trial. The VRRP thread watches the interfaces of the trackers that are in force.
+model::TrackerResult read_tracked_interface(const model::Tracker& tracker) {
+    const auto& name = tracker.target;
+    const auto link = preflight::read_link_state(name);
+    if (link.index == 0) return {false, fmt::format("interface {} does not exist", name)};
+    if (!link.has_carrier) return {false, fmt::format("interface {} is down", name)};
+    const auto is_wanted = [&](const auto& each) {
+        return each.first.address == tracker.address && (each.second == name || each.second.starts_with(name + ':'));
+    };
+    if (!tracker.address || std::ranges::any_of(preflight::read_addresses(), is_wanted)) return {true};
+    return {false, fmt::format("interface {} does not have {}", name, to_string(*tracker.address))};
+}
+
+std::string trial_key(const model::Tracker& tracker) {
+    return "trial/" + tracker.name;
+}
+
+}  // namespace
 
 Routers::Routers(asio::io_context& loop, std::string runner_path, Callbacks callbacks)
     : loop_(loop), runner_path_(std::move(runner_path)), callbacks_(std::move(callbacks)) {}
@@ -54,8 +75,7 @@ Result<void> Routers::reconcile(const DesiredRouters& desired, const Results& re
     members_.clear();  // a new router has none
     script_failures_.clear();
     route_failures_.clear();
-    script_user_ = config.global.checker_user;
-    has_script_sandbox_ = config.global.script_sandbox;
+    global_ = config.global;
     if (!trackers_) make_trackers();
     set_results(desired, results);
     trackers_->configure(config.trackers);
@@ -109,6 +129,7 @@ void Routers::stop() {
             callbacks_.on_event(event);
     }
     if (trackers_) trackers_->stop();
+    reconcile_trials({});
     if (runner_) runner_->stop();
     if (events_) events_->close();
 }
@@ -120,9 +141,48 @@ void Routers::make_trackers() {
         loop_,
         [this](const model::Tracker& tracker, const model::TrackerResult& result) { on_result(tracker, result); },
         [this](const model::Tracker& tracker, TrackerSources::Done done) {
-            if (tracker.kind == model::TrackerKind::route) return search_route(tracker, std::move(done));
-            run_script(tracker, std::move(done));
+            const bool is_route = tracker.kind == model::TrackerKind::route;
+            const auto ended = [this, is_route, name = tracker.name, done = std::move(done)](const Outcome& outcome) {
+                auto& failures = is_route ? route_failures_ : script_failures_;
+                failures.erase(name);
+                if (!outcome) failures[name] = outcome.error();
+                done(outcome ? std::optional(*outcome) : std::nullopt);
+            };
+            if (is_route) return search_route(tracker, ended);
+            run_script("tracker/" + tracker.name, tracker, global_, ended);
         });
+}
+
+// A tracker that lvsd cannot run fails its trial, also with `invert`.
+void Routers::make_trial_sources() {
+    trial_sources_.emplace(
+        loop_,
+        [this](const model::Tracker& tracker, const model::TrackerResult& result) {
+            for (const auto& [id, tried] : trials_.trackers)
+                if (tried == tracker) callbacks_.on_trial({id, {result.good, result.why}});
+        },
+        [this](const model::Tracker& tracker, TrackerSources::Done done) {
+            const auto ended = [invert = tracker.invert, done = std::move(done)](const Outcome& outcome) {
+                done(outcome ? *outcome : model::TrackerResult{invert, outcome.error()});
+            };
+            if (tracker.kind == model::TrackerKind::route) return search_route(tracker, ended);
+            run_script(trial_key(tracker), tracker, trials_.global, ended);
+        });
+}
+
+void Routers::reconcile_trials(const TrackerTrials& trials) {
+    if (!trial_sources_) make_trial_sources();
+    for (const auto& [id, tracker] : trials_.trackers)
+        if (runner_) runner_->cancel(trial_key(tracker));
+    trials_ = trials;
+    std::vector<model::Tracker> trackers;
+    for (const auto& [id, tracker] : trials_.trackers) {
+        trackers.push_back(tracker);
+        if (tracker.kind != model::TrackerKind::interface) continue;
+        const auto result = read_tracked_interface(tracker);
+        callbacks_.on_trial({id, {result.good, result.why}});
+    }
+    trial_sources_->configure(trackers);
 }
 
 void Routers::on_result(const model::Tracker& tracker, const model::TrackerResult& result) {
@@ -131,36 +191,30 @@ void Routers::on_result(const model::Tracker& tracker, const model::TrackerResul
     if (std::exchange(told->second, result.good) != result.good) callbacks_.on_tracker(tracker, result);
 }
 
-void Routers::search_route(const model::Tracker& tracker, TrackerSources::Done done) {
-    const auto on_answer = [this, tracker, done = std::move(done)](const Result<bool>& found) {
-        if (!found) {
-            route_failures_[tracker.name] = to_string(found.error());
-            return done(std::nullopt);
-        }
-        route_failures_.erase(tracker.name);
+void Routers::search_route(const model::Tracker& tracker, Ended ended) {
+    const auto on_answer = [tracker, ended = std::move(ended)](const Result<bool>& found) {
+        if (!found) return ended(std::unexpected(to_string(found.error())));
         const auto why = fmt::format("table {} has no usable route to {}", tracker.table, to_string(tracker.route));
-        done(model::TrackerResult{.good = *found, .why = *found ? "" : why});
+        ended(model::TrackerResult{.good = *found, .why = *found ? "" : why});
     };
     route_thread_.run([to = tracker.route, table = tracker.table] { return has_route(to, table); }, on_answer);
 }
 
 // A reload does not cancel a running script. If its tracker is gone by then, the result is ignored.
-void Routers::run_script(const model::Tracker& tracker, TrackerSources::Done done) {
+void Routers::run_script(const std::string& key, const model::Tracker& tracker, const model::Global& global,
+                         Ended ended) {
     if (!runner_) runner_ = std::make_unique<runner::Runner>(loop_, runner::Runner::Options{.program = runner_path_});
-    const auto& user = tracker.user.empty() ? script_user_ : tracker.user;
+    const auto& user = tracker.user.empty() ? global.checker_user : tracker.user;
     runner::Command command{.argv = tracker.script, .user = or_nobody(user), .timeout = tracker.timeout};
-    command.is_sandboxed = has_script_sandbox_;
-    runner_->run("tracker/" + tracker.name, std::move(command),
-                 [this, name = tracker.name, done = std::move(done)](const runner::CommandEnd& end) {
-                     if (end.is_own_fault()) {
-                         script_failures_[name] = "the script of " + name + " " + to_string(end);
-                         return done(std::nullopt);
-                     }
-                     script_failures_.erase(name);
-                     done(model::TrackerResult{.good = end.is_success(),
-                                               .why = end.is_success() ? "" : "the script " + to_string(end),
-                                               .output = end.output + end.errors,
-                                               .took = end.took});
+    command.is_sandboxed = global.script_sandbox;
+    runner_->run(key, std::move(command),
+                 [name = tracker.name, ended = std::move(ended)](const runner::CommandEnd& end) {
+                     if (end.is_own_fault())
+                         return ended(std::unexpected("the script of " + name + " " + to_string(end)));
+                     ended(model::TrackerResult{.good = end.is_success(),
+                                                .why = end.is_success() ? "" : "the script " + to_string(end),
+                                                .output = end.output + end.errors,
+                                                .took = end.took});
                  });
 }
 

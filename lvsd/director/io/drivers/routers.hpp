@@ -3,6 +3,7 @@
 // The virtual routers: the VRRP service, and the trackers it cannot see itself. Thread: the loop.
 #pragma once
 
+#include <expected>
 #include <functional>
 #include <map>
 #include <memory>
@@ -28,6 +29,7 @@ public:
         // A tracker has changed between good and bad.
         std::function<void(const model::Tracker&, const model::TrackerResult&)> on_tracker;
         std::function<void()> on_change;  // the snapshot may have changed, also without an event
+        std::function<void(const TrialRun&)> on_trial;
     };
     Routers(asio::io_context& loop, std::string runner_path, Callbacks callbacks);
 
@@ -39,6 +41,7 @@ public:
     [[nodiscard]] Result<void> reconcile(const DesiredRouters& desired, const Results& results);
     void set_results(const DesiredRouters& desired, const Results& results);
     void set_grants(const std::optional<model::Grants>& grants);  // also before start()
+    void reconcile_trials(const TrackerTrials& trials);           // likewise; no router sees their results
     void steer(const Steer& steer);
     void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes);
     void send_garp(const std::string& router);
@@ -59,8 +62,11 @@ public:
 private:
     void watch_events();
     void make_trackers();
-    void run_script(const model::Tracker& tracker, TrackerSources::Done done);
-    void search_route(const model::Tracker& tracker, TrackerSources::Done done);
+    void make_trial_sources();
+    using Outcome = std::expected<model::TrackerResult, std::string>;  // the error says why lvsd could not find out
+    using Ended = std::function<void(const Outcome&)>;
+    void run_script(const std::string& key, const model::Tracker& tracker, const model::Global& global, Ended ended);
+    void search_route(const model::Tracker& tracker, Ended ended);
     void on_result(const model::Tracker& tracker, const model::TrackerResult& result);
 
     asio::io_context& loop_;
@@ -71,10 +77,10 @@ private:
     std::optional<asio::posix::stream_descriptor> events_;
     std::uint64_t events_lost_ = 0;
     StaleNeighbors neighbors_{loop_};
-    std::optional<TrackerSources> trackers_;
+    std::optional<TrackerSources> trackers_, trial_sources_;
+    TrackerTrials trials_;
     std::unique_ptr<runner::Runner> runner_;  // made for the first script of a tracker
-    std::string script_user_;
-    bool has_script_sandbox_ = true;
+    model::Global global_;
     std::map<std::string, std::string> script_failures_, route_failures_;  // by tracker
     BlockingWorker route_thread_{loop_};
     std::optional<model::Grants> grants_;

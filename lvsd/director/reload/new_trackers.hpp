@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The trackers with which a new configuration could put a router into the FAULT state: those without a weight that the
+// router or its sync group gains. A reload tries each of them once. Pure. Owner: a Reload.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lvsd/director/desired.hpp"
+#include "lvsd/engine/plan.hpp"
+
+namespace lvs::director {
+
+class NewTrackers {
+public:
+    NewTrackers() = default;
+    NewTrackers(const engine::Engine& engine, const model::Config& next);
+
+    [[nodiscard]] const std::vector<engine::CheckWanted>& checks() const { return checks_; }  // for Desired::trials
+    [[nodiscard]] const TrackerTrials& others() const { return others_; }
+    void on_trial(const TrialRun& run);  // the first result counts
+    [[nodiscard]] bool has_all_results() const;
+    // A tracker without a result counts as down. Only a master needs force: if it stays, the addresses have a director.
+    [[nodiscard]] std::vector<engine::PlanFault> faults() const;
+
+private:
+    struct Tried {
+        model::Tracker tracker;
+        std::map<std::string, bool> routers{};  // by name: this director is its master now
+        std::optional<model::TrackerResult> result{};
+    };
+    void begin(model::CheckId id, Tried tried, const engine::Engine& engine);
+
+    std::map<model::CheckId, Tried> tried_;
+    std::vector<engine::CheckWanted> checks_;
+    TrackerTrials others_;
+};
+
+}  // namespace lvs::director
