@@ -3,7 +3,7 @@
 // lvsctl starts this program (backup.hpp). It prints the Summary as JSON, or an error on standard error.
 //
 //   lvsd-backup backup|report|restore|force-restore ARCHIVE CONFIG STATE_DIR SOCKET DIRECTOR USER run|dry-run
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <boost/json.hpp>
 
@@ -44,7 +44,9 @@ int main(int argc, char** argv) {
                             {"files", boost::json::array(done->files.begin(), done->files.end())},
                             {"notes", boost::json::array(done->notes.begin(), done->notes.end())}};
     if (std::string(argv[8]) == "dry-run") {
-        out.insert({{"dry_run", true}, {"changes", !done->lines.empty()}, {"notice", ""}});
+        out.insert({{"dry_run", true},
+                    {"changes", !done->lines.empty()},
+                    {"notice", fmt::format("{}", fmt::join(done->notes, " "))}});
         out["lines"] = boost::json::array(done->lines.begin(), done->lines.end());
         auto& refusals = out["refusals"].emplace_array();
         for (const auto& text : done->refusals)

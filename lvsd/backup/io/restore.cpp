@@ -13,7 +13,10 @@
 #include "lvsd/backup/io/backup.hpp"
 #include "lvsd/cluster/io/bundle_files.hpp"
 #include "lvsd/cluster/io/store_files.hpp"
+#include "lvsd/cluster/replica.hpp"
 #include "lvsd/director/handoff.hpp"
+#include "lvsd/director/io/drivers/cluster_files.hpp"
+#include "lvsd/preflight/io/host_facts.hpp"
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/runtime/warden_link.hpp"
 
@@ -28,6 +31,7 @@ struct Plan {
     std::set<std::string> secrets{};
     Summary summary{};
     model::Config restored{};
+    cluster::Store store{};
 };
 
 // ---- the archive ------------------------------------------------------------------------------------------
@@ -47,8 +51,9 @@ Result<void> plan_state(Entries& rest, Plan& plan) {
     };
     for (const auto* name : cluster::kIndexes) {
         const auto index = take(std::string("cluster/") + name);
-        if (!cluster::parse_store(index, read_blob, monotonic_now(), wall_offset_ns()) || !is_whole)
-            return refusal("its state is damaged, or has the format of another version of lvsd");
+        auto store = cluster::parse_store(index, read_blob, monotonic_now(), wall_offset_ns());
+        if (!store || !is_whole) return refusal("its state is damaged, or has the format of another version of lvsd");
+        plan.store = *std::move(store);
     }
     take("cluster.key");
     if (const auto handoff = take("handoff"); !handoff.empty() && !director::parse_handoff(handoff, {}).damage.empty())
@@ -118,6 +123,50 @@ Result<Plan> plan_of(Entries rest, const Request& request) {
     if (!rest.empty())
         return refusal(fmt::format("it has {}, which its configuration does not name", rest.begin()->first));
     return out;
+}
+
+// ---- the other directors ----------------------------------------------------------------------------------
+
+std::set<std::string> other_members(const cluster::Store& store) {
+    std::set<std::string> out;
+    cluster::ReplicatedSet shared;
+    if (!shared.merge(store.taken, store.shared)) return out;
+    for (const auto& member : shared.all<cluster::Member>())
+        if (member.value.id != store.owner.director) out.insert(member.value.name);
+    return out;
+}
+
+bool changes_key(const Plan& plan, const Request& request) {
+    const auto present = config::load(plan.config, checkers::kinds(), request.director).config;
+    const auto key = director::read_key(present ? present->cluster : plan.restored.cluster, plan.state_dir);
+    const auto& path = plan.restored.cluster.key_file;
+    const auto next = plan.files.find(path.empty() ? plan.state_dir + "/cluster.key" : path);
+    if (!key || key->empty() || next == plan.files.end()) return false;
+    const auto text = next->second ? next->second->text : "";
+    return text.substr(0, text.find_last_not_of(" \t\r\n") + 1) != *key;
+}
+
+// How the other members will treat the restored director. Empty: no trouble is known. Only a running lvsd has a link to
+// them, so this judges by the state that lvsd has stored last.
+std::string cluster_notice(const Plan& plan, const Request& request) {
+    if (cluster::is_clone(plan.store, {.director = 1, .has_key = true}, preflight::read_addresses()))
+        return "This machine has the address of no member in the archive, so it starts as a clone, outside of the "
+               "cluster.";
+    const auto present = cluster::read_store(plan.state_dir).store;
+    const auto members = other_members(present);
+    if (members.empty() || present.owner == cluster::Owner::of_backup()) return {};
+    const auto unless = fmt::format("Unless you restore the archive on {}, too, ", fmt::join(members, ", "));
+    if (changes_key(plan, request))
+        return unless +
+               "the cluster refuses this director: the archive lacks the present key. lvsctl cluster join gets it.";
+    const cluster::History ours(present.history, {}), archived(plan.store.history, {});
+    const auto *head = ours.firm_head(), *next = archived.firm_head();
+    if (head == nullptr || next == nullptr || head->files->hash == next->files->hash ||
+        !cluster::contains(head->revision.lineage, next->revision.lineage))
+        return {};
+    return unless +
+           fmt::format("this director returns to the newer configuration {}. lvsctl rollback takes a cluster back.",
+                       head->revision.number);
 }
 
 // ---- this machine -----------------------------------------------------------------------------------------
@@ -241,6 +290,7 @@ Result<Summary> restore(const Request& request) {
         return unusable("its manifest or a name in it is damaged");
     }
     if (!plan) return unusable(to_string(plan.error()));
+    if (auto notice = cluster_notice(*plan, request); !notice.empty()) plan->summary.notes.push_back(std::move(notice));
     if (request.is_dry_run) return dry_run(*std::move(plan), request);
     return carry_out(*std::move(plan), *entries, request);
 }

@@ -144,11 +144,31 @@ def test_the_state_in_force_comes_back_and_a_stranger_becomes_a_clone(make_clust
     assert "stop it first" in first.refusal("restore", "--force", archive)
     stranger = Member(cluster["c1"], "")
     assert "stop it first" in stranger.refusal("restore", "--force", archive)  # it names the directory of `first`
-    stranger.lvsctl("restore", archive, "--config", stranger.config, "--state-dir", stranger.state)
+    assert "as a clone" in stranger.lvsctl("restore", archive, "--config", stranger.config, "--state-dir", stranger.state).stdout
     assert stranger.config.read_text() == text
     stranger.start()
     wait_for(lambda: stranger.servers("s") == {"10.9.0.1:80": "maintenance"}, 20, "the override is back")
     assert not stranger.json("cluster")["replicates"] and second.connected() == ["d1"]
+
+
+def test_a_restore_says_what_the_other_members_will_do(make_cluster, tmp_path):
+    cluster, archive = make_cluster(routers.DIRECTORS), tmp_path / "a.tar.gz"
+    first, _second = make_members([cluster["d1"], cluster["d2"]], "# old\n")
+
+    def dry_run():
+        return first.lvsctl("restore", archive, "--dry-run", check=False).stdout
+
+    first.lvsctl("backup", archive)
+    assert "d2" not in dry_run()
+    first.config.write_text("# new\n")
+    first.lvsctl("apply")
+    wait_for(lambda: "on d2, too, this director returns to the newer configuration" in dry_run(), 20, "the dry run warns")
+    first.stop()
+    assert "newer configuration" in first.lvsctl("restore", archive, "--force").stdout
+    first.start()
+    wait_for(lambda: first.config.read_text() == "# new\n", 20, "the warning was right")
+    first.lvsctl("cluster", "rekey")
+    wait_for(lambda: "the cluster refuses this director" in dry_run(), 20, "the dry run finds the former key")
 
 
 def test_lvsd_does_not_start_after_half_a_restore(make_cluster):
