@@ -59,6 +59,7 @@ struct ConfigLoaded {  // answers ReadConfig
     std::set<Endpoint> occupied{};       // addresses of services with routes on which a program listens, perhaps lvsd
     bool has_ipvs = true;                // its module is loaded
     cluster::DiskChange disk{};          // only with ReadConfig::known
+    std::map<std::string, Error> unwritable{};  // by path: the access logs that lvsd could not open
 };
 struct FilesWritten {                  // answers WriteFiles
     std::string error;                 // "write /etc/lvsd/lvsd.toml: Read-only file system"; empty: done

@@ -12,6 +12,7 @@
 #include "lvsd/director/io/drivers/certificates.hpp"
 #include "lvsd/director/io/run.hpp"
 #include "lvsd/preflight/io/host_facts.hpp"
+#include "lvsd/proxy/io/files.hpp"
 #include "lvsd/proxy/io/manager.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
@@ -107,6 +108,9 @@ ConfigLoaded read_all(const ReadConfig& request, const Places& places, const Fil
         if (service.runs_on(model::Planes::proxy))
             std::ranges::copy_if(addresses_of(service), std::inserter(out.occupied, out.occupied.end()),
                                  proxy::is_occupied);
+    for (const auto& service : out.loaded.config->services)
+        if (const auto& log = service.proxy.access_log_file; !log.empty() && service.runs_on(model::Planes::proxy))
+            if (const auto usable = proxy::check_log(log); !usable) out.unwritable.emplace(log, usable.error());
     out.has_ipvs = ::access("/proc/net/ip_vs", F_OK) == 0;
     return out;
 }

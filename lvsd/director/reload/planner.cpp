@@ -16,6 +16,16 @@ constexpr Duration kKnownNameWait = std::chrono::seconds(1);
 constexpr Duration kTrialStart = std::chrono::seconds(3);     // for the checker to start on a busy machine
 constexpr Duration kLongestTrial = std::chrono::seconds(10);  // with the lookups, less than callers of D-Bus wait
 
+// A log that is broken already has its alert, and must not stop other changes.
+void add_unwritable_logs(std::vector<engine::PlanFault>& out, const ConfigLoaded& candidate,
+                         const model::Config& before) {
+    const auto log_of = [](const model::VirtualService& service) { return service.proxy.access_log_file; };
+    for (const auto& [path, error] : candidate.unwritable)
+        if (std::ranges::count(before.services, path, log_of) == 0)
+            out.push_back({"`access_log_file` would get no lines, because lvsd cannot " + to_string(error) +
+                           " (under systemd, use /var/log/lvsd)"});
+}
+
 }  // namespace
 
 CertificateFiles Planner::certificates_after(const Reload& reload) const {
@@ -122,6 +132,7 @@ void Planner::make_plan(Time now, Reload& reload, const Observed& observed, std:
                             .reader = reload.reader,
                             .is_rollback = reload.purpose == Reload::Purpose::rollback,
                             .faults = reload.trackers.faults()};
+    if (reload.reader == Audience::admins) add_unwritable_logs(facts.faults, *reload.candidate, engine_.config());
     if (!reload.knows_certificates()) facts.uncertified.clear();
     auto addresses = config_.names().known_for(reload.next(config_));
     for (const auto& [key, answer] : reload.answers) {

@@ -62,4 +62,18 @@ Result<LogFile> open_log(const std::string& path) {
     return LogFile{*std::move(file), about.st_ino};
 }
 
+Result<void> check_log(const std::string& path) {
+    auto place = path;
+    auto found = open_without_links(place, O_PATH);
+    if (!found && found.error().code == std::errc::no_such_file_or_directory) {
+        place.erase(place.rfind('/') + 1);
+        found = open_without_links(place, O_PATH);
+    } else if (struct stat about{}; found && (::fstat(found->get(), &about) != 0 || !S_ISREG(about.st_mode))) {
+        return fail(std::errc::invalid_argument, "log to " + path + ", which is no regular file");
+    }
+    if (!found) return std::unexpected(found.error());
+    if (::faccessat(AT_FDCWD, place.c_str(), W_OK, AT_EACCESS) != 0) return fail_errno(errno, "write to " + place);
+    return {};
+}
+
 }  // namespace lvs::proxy

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The files that lvsd opens for lvsd-proxy. Both functions can block on the disk. They follow no symbolic link, because
+// The files that lvsd opens for lvsd-proxy. These functions can block on the disk. They follow no symbolic link, because
 // lvsd runs as root and other users may own these folders.
 #pragma once
 
@@ -19,5 +19,7 @@ struct LogFile {
 };
 // Opens a regular file for appending, or creates it.
 [[nodiscard]] Result<LogFile> open_log(const std::string& path);
+// Whether open_log() would succeed in this process. It creates and changes nothing.
+[[nodiscard]] Result<void> check_log(const std::string& path);
 
 }  // namespace lvs::proxy

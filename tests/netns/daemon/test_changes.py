@@ -82,6 +82,21 @@ def test_lvsctl_reads_drafts_that_lvsd_cannot_see(alone):
     assert "the input is empty" in as_alice(alone, "apply", "--force", "-", input="", check=False).stderr
 
 
+def test_a_new_log_that_lvsd_cannot_write_needs_force(alone, tmp_path):
+    def logging_to(name):
+        alone.config.write_text(f'{SITE}access_log = "text"\naccess_log_file = "{tmp_path / name}"\n')
+
+    (tmp_path / "link").symlink_to("a.log")
+    logging_to("a.log")
+    alone.lvsctl("apply", "--dry-run")
+    assert not (tmp_path / "a.log").exists()
+    for name, why in ("/proc/sys/a.log", "cannot write to"), ("link", "no regular file"), ("absent/a.log", "No such file"):
+        logging_to(name)
+        assert why in alone.refusal("apply", "--dry-run") and why in alone.refusal("apply")
+    alone.lvsctl("apply", "--force")
+    alone.accept(alone.config.read_text().replace("8002", "8005"))
+
+
 def test_a_restore_has_a_dry_run_and_a_record(alone):
     archive = alone.node.directory / "backup.tgz"
     alone.lvsctl("backup", archive)
