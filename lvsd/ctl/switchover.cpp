@@ -60,6 +60,17 @@ bool follow_others(const state::Snapshot& snapshot, const std::vector<std::strin
     });
 }
 
+// Clients of a floating address arrive only after the `claim` of the new master.
+bool are_claimed(const state::Snapshot& snapshot) {
+    std::uint32_t claims = 0, claimed = 0;
+    for (const auto& peer : snapshot.cluster.directors) {
+        if (peer.state != state::PeerState::present) continue;
+        claims = std::max(claims, peer.claims);
+        claimed += peer.claimed;
+    }
+    return claimed >= claims;
+}
+
 class Switchover : public Command {
 public:
     void declare(CLI::App& app) override {
@@ -109,12 +120,19 @@ private:
     }
 
     int wait(const Context& context, const std::vector<std::string>& routers) const {
+        bool has_moved = false;
         for (const auto end = monotonic_now() + *parse_duration(timeout_); monotonic_now() < end;) {
             const auto snapshot = fetch_snapshot(context);
             if (!snapshot) return kFailed;
-            if (follow_others(*snapshot, routers)) return say(context, "Another director is master now.");
+            has_moved = follow_others(*snapshot, routers);
+            if (has_moved && are_claimed(*snapshot)) return say(context, "Another director is master now.");
             std::this_thread::sleep_for(std::chrono::milliseconds(100));
         }
+        if (has_moved)
+            return report_failure(
+                fmt::format("another director is master, but its claim has not succeeded within {}, so clients may not "
+                            "reach it; see lvsctl status there. lvsctl switchover there moves back",
+                            timeout_));
         return report_failure(fmt::format("no other director became master within {}; see lvsctl routers", timeout_));
     }
 

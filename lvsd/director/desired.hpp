@@ -122,6 +122,7 @@ struct Desired {
     Versioned<std::map<std::string, vrrp::Veto>> vetoes;  // by router; they count from the step that has set them
     Versioned<Probes> probes;
     Versioned<ClaimRuns> claims;
+    Versioned<std::uint32_t> claimed;                // as in peers::Report
     Versioned<std::optional<model::Grants>> grants;  // absent: there is no witness
     Versioned<bool> can_get_grants{true};            // or it needs none
     Versioned<std::optional<warden::WardenConfig>> warden;

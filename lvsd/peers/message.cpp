@@ -36,7 +36,8 @@ LVS_PROTO_FIELDS(peers::SyncState, is_on, wants, served, count);
 LVS_PROTO_FIELDS(peers::SpotCheck, asks, samples, answers, missing);
 LVS_PROTO_FIELDS(peers::Announcing, membership, addresses, tables, is_announcing);
 LVS_PROTO_FIELDS(peers::Report, id, name, version, config, config_age, servers_up, servers_total, routers, masters,
-                 not_ready_reason, alert, config_time, conn_sync, unicast, roles, connections, announcing, spot_check);
+                 not_ready_reason, alert, config_time, conn_sync, unicast, roles, connections, announcing, spot_check,
+                 claims, claimed);
 LVS_PROTO_FIELDS(peers::Branch, number, digits);
 LVS_PROTO_FIELDS(peers::SettingName, object, key);
 LVS_PROTO_FIELDS(peers::Sums::Sum, count, hash);
@@ -57,7 +58,7 @@ namespace {
 constexpr std::array<std::uint8_t, 4> kMagic{'L', 'V', 'S', 'p'};
 constexpr std::uint8_t kFormat = 2;
 constexpr std::size_t kTag = 40, kTagSize = 32;
-constexpr std::size_t kMaxName = 72, kMaxVersion = 32, kMaxReason = 200, kMaxAlert = 128;
+constexpr std::size_t kMaxName = 72, kMaxVersion = 32, kMaxReason = 186, kMaxAlert = 128;
 
 using Tag = std::array<std::uint8_t, kTagSize>;
 

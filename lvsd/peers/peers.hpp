@@ -155,6 +155,7 @@ struct Report {            // the state that a director sends to the others
     std::vector<Role> roles;
     Announcing announcing{};
     SpotCheck spot_check{};
+    std::uint32_t claims = 0, claimed = 0;  // its routers with `claim`, and the masters whose last run has succeeded
     // True if this director holds connections that a starting director must get.
     [[nodiscard]] bool has_connections() const { return masters != 0 || announcing.membership > Membership::starting; }
     friend bool operator==(const Report&, const Report&) = default;

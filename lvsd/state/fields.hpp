@@ -252,6 +252,8 @@ void fields(V& visit, S& s) {
     visit("announces", s.announces);
     visit("announcing", s.is_announcing);
     visit("same_tables", s.same_tables);
+    visit("claims", s.claims);
+    visit("claimed", s.claimed);
     visit("member", s.member);
 }
 

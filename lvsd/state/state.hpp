@@ -315,9 +315,10 @@ struct Peer {  // another director; all but `member` is its report on the cluste
     Membership membership = Membership::none;
     std::string announces;  // as in Cluster
     bool is_announcing = false;
-    bool same_tables = true;         // the known Maglev tables of its announced services equal ours
-    std::optional<Member> member{};  // absent: the replication link does not know it
-    std::uint64_t id = 0;            // the same on both links; not in the JSON
+    bool same_tables = true;                // the known Maglev tables of its announced services equal ours
+    std::optional<Member> member{};         // absent: the replication link does not know it
+    std::uint64_t id = 0;                   // the same on both links; not in the JSON
+    std::uint32_t claims = 0, claimed = 0;  // its routers with `claim`, and the masters whose last run has succeeded
     friend bool operator==(const Peer&, const Peer&) = default;
 };
 

@@ -116,6 +116,7 @@ void Claims::derive(Time now) {
     auto before = std::exchange(claims_, {});
     if (out_.desired().routers.generation == 0) return;  // the roles may be those of the warden, and out of date
     ClaimRuns runs;
+    std::uint32_t claimed = 0;
     for (const auto& router : engine_.config().routers) {
         if (router.claim.empty() || !engine_.is_master(router.name, claiming_family(router))) continue;
         claims_.insert(before.extract(router.name));
@@ -126,8 +127,10 @@ void Claims::derive(Time now) {
         claim.refresh = router.claim_refresh;
         if (has_come(claim.next_run(), now)) begin(claim);
         if (claim.run) runs.emplace(claim.run->id, claim.run->command);
+        if (claim.ended != Time{} && claim.error.empty()) ++claimed;
     }
     out_.desired().claims.set(std::move(runs));
+    out_.desired().claimed.set(claimed);
 }
 
 Deadline Claims::deadline() const {

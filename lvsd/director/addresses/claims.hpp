@@ -29,10 +29,11 @@ public:
     void on_event(const vrrp::Event& event);
     void on_partners(const peers::Partners& partners);
     void on_end(Time now, const ClaimEnded& ended);
-    void derive(Time now);  // Desired::claims
+    void derive(Time now);  // Desired::claims and Desired::claimed
 
     [[nodiscard]] Deadline deadline() const override;
     void describe(Readings& readings) const override;
+    [[nodiscard]] std::uint64_t generation() const override { return out_.desired().claimed.generation; }
 
 private:
     struct Run {

@@ -126,6 +126,8 @@ Peer peer_of(const peers::Member& member, const ClusterView& view) {
     out.version = said.version;
     out.routers = said.routers;
     out.masters = said.masters;
+    out.claims = said.claims;
+    out.claimed = said.claimed;
     out.not_ready_reason = said.not_ready_reason;
     out.alert = said.alert;
     if (said.conn_sync.is_on && out.state == PeerState::present) out.connections = said.connections;
@@ -219,6 +221,9 @@ OwnState own_state_of(const Desired& desired, const vrrp::Snapshot& vrrp, bool h
         out.fault = "it reaches neither the witness nor all directors";
     else
         out.fault = interface_fault(vrrp);
+    for (const auto& router : config.routers)
+        if (!router.claim.empty()) ++out.claims;
+    out.claimed = desired.claimed.value;
     if (!config.announcing.table) return out;
     const auto& exports = desired.exports.value;
     out.membership = exports.table == 0 ? peers::Membership::starting : exports.membership;
@@ -238,6 +243,8 @@ void fill_report(peers::Report& report, const OwnState& own) {
             report.masters += role == peers::RouterRole::master ? 1 : 0;
         }
     report.not_ready_reason = not_ready_reason_of(own);
+    report.claims = own.claims;
+    report.claimed = own.claimed;
     report.announcing.membership = own.membership;
     report.announcing.addresses = own.announces;
     report.announcing.is_announcing = own.is_announcing;

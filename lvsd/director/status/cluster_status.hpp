@@ -29,6 +29,7 @@ struct OwnState {
     peers::Membership membership = peers::Membership::none;
     std::string announces{};
     bool is_announcing = false;
+    std::uint32_t claims = 0, claimed = 0;  // as in peers::Report
 };
 // `vrrp` is empty until the routers run. `has_ipvs`: the kernel has the table; otherwise `ipvs_error` may say why not.
 [[nodiscard]] OwnState own_state_of(const Desired& desired, const vrrp::Snapshot& vrrp, bool has_ipvs,

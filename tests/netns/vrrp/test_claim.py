@@ -64,6 +64,22 @@ def test_a_failed_claim_is_an_alert_and_outlives_a_restart(make_cluster, cloud):
     wait_for(lambda: not director.evidence("claim"), 30, "the alert ends")
 
 
+@pytest.mark.full
+def test_a_switchover_waits_for_the_claim(make_cluster, cloud):
+    def switchover(director, *words):
+        wait_for(lambda: "backup, ready" in director.screen(), 30, "the other one is ready")
+        return director.node.run(["lvsctl", "--socket", director.socket, "switchover", *words], check=False)
+
+    cluster = make_cluster(DIRECTORS)
+    first = claiming(cluster["d1"], cloud, 150, "sleep 1")
+    wait_claimed(cloud, "d1")
+    wait_follows(second := claiming(cluster["d2"], cloud, 100, "exit 7"))
+    done = switchover(first, "--timeout", "5s")
+    assert done.returncode == 1 and "its claim has not succeeded" in done.stderr
+    (cloud / "claims").unlink()
+    assert switchover(second).returncode == 0 and lines(cloud / "claims")
+
+
 @pytest.mark.parametrize("end", ["hold", "timeout", "crash"])
 def test_a_claim_that_hangs_is_killed(make_cluster, cloud, end):
     node = make_cluster(DIRECTORS)["d1"]

@@ -118,7 +118,7 @@ TEST(PeerMessage, TheLargestReportFits) {
     auto& report = message.report;
     report.alert.assign(500, 'a');
     report.config_age = report.config_time = Duration::max();
-    report.servers_up = report.servers_total = report.masters = UINT32_MAX;
+    report.servers_up = report.servers_total = report.masters = report.claims = report.claimed = UINT32_MAX;
     report.conn_sync = {true, 1, 1, UINT32_MAX};
     report.unicast = IpAddress::parse("2001:db8::1");
     report.connections = UINT64_MAX;
