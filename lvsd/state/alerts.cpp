@@ -437,10 +437,12 @@ private:
             fmt::format("clients get no response from {}{} of {}", to_string(silent.front()->address),
                         silent.size() == 1 ? "" : fmt::format(" and {} more", silent.size() - 1), service.name),
             fmt::format("{} connections went there and no packet came back through this director; {}", connections,
-                        is_full ? "the server may have no route to the source address, or a firewall drops its packets"
-                                : "with NAT, a server that has another gateway answers past the director"),
+                        is_full
+                            ? "the server may have no route to the source address, or a firewall drops its packets"
+                            : "the server may have another gateway, forwarding may be off, or a filter drops packets"),
             is_full ? fmt::format("lvsctl status {}  # names the source; `source_addresses` sets another", service.name)
-                    : "set forward = \"fullnat\" in the service, or make the directors the gateway: see forwarding.md");
+                    : "set forward = \"fullnat\" in the service, or make the directors the gateway: see forwarding.md",
+            HostFault::forwarding_off);
     }
 
     const Snapshot& snapshot_;

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "ipvs/proc.hpp"
 #include "lvsd/ctl/ctl.hpp"
 #include "lvsd/ctl/watch.hpp"
 
@@ -30,7 +31,8 @@ struct Facts {
     std::optional<state::Snapshot> earlier;  // a slightly older snapshot, to find growing counters
     std::optional<state::Snapshot> now;
     CheckedFile file;
-    std::vector<WatchedEvent> events;  // the last ones
+    std::vector<WatchedEvent> events;                    // the last ones
+    std::vector<ipvs::proc::ConnectionRow> connections;  // a sample of those in IPVS
 };
 
 [[nodiscard]] std::vector<Finding> diagnose(const Facts& facts);

@@ -85,6 +85,24 @@ TEST_F(Doctors, NoticeAnswersThatTakeAnotherWay) {
     EXPECT_THAT(found(), ElementsAre("clients get no response from 10.0.0.1:80 of web"));
 }
 
+TEST_F(Doctors, NoticeAServerWhoseConnectionsStayHalfOpen) {
+    const auto vip = *parse_endpoint("192.0.2.10:80"), other = *parse_endpoint("10.0.0.2:80");
+    facts_.now->services.front().addresses = {vip};
+    server().forward = "dr";
+    const auto add = [&](std::size_t count, const Endpoint& to, const char* tcp_state) {
+        const ipvs::proc::ConnectionRow row{"TCP", *parse_endpoint("203.0.113.7:5000"), vip, to, tcp_state};
+        facts_.connections.insert(facts_.connections.end(), count, row);
+    };
+    add(100, other, "ESTABLISHED");
+    add(9, server().address, "SYN_RECV");
+    EXPECT_THAT(found(), IsEmpty());
+    add(1, server().address, "SYN_RECV");
+    ASSERT_THAT(found(), ElementsAre(HasSubstr("lacks the VIP")));
+    EXPECT_FALSE(findings().front().is_urgent);
+    add(4, server().address, "FIN_WAIT");
+    EXPECT_THAT(found(), IsEmpty());
+}
+
 TEST_F(Doctors, NoticeThatThereAreTooManyConnections) {
     facts_.now->daemon.ipvs.limit = {
         .connections = 5, .max = 5, .refused = 12, .displaced = 0, .delayed = 0, .last_refused = state::at(990)};
