@@ -126,7 +126,7 @@ constexpr std::array kCauses{
              "connection synchronisation is not authenticated on the network of the clients", "{0}",
              "man lvsd.toml  # key_file of [cluster], interface of [sync]"},
     CauseRow{Cause::certificate, AlertKind::own_certificate, "a certificate must be replaced", "{0}",
-             "lvsd --check; lvsctl plan"},
+             "lvsctl certificates  # put a valid certificate with its key at that path; lvsd reads it by itself"},
     CauseRow{Cause::no_certificate, AlertKind::no_certificate, "clients of service {1} get no valid certificate", "{0}",
              "lvsctl certificates"},
     CauseRow{Cause::acme, AlertKind::acme, "lvsd cannot get a certificate by ACME", "{0}", "lvsctl certificates"},

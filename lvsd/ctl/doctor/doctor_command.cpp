@@ -68,7 +68,7 @@ public:
         const auto began = std::chrono::steady_clock::now();
         if (path_.empty()) path_ = facts.earlier ? facts.earlier->daemon.config.path : "/etc/lvsd/lvsd.toml";
         facts.file.path = path_;
-        if (!check_file(facts.file, facts.earlier ? facts.earlier->cluster.name : "")) return kFailed;
+        if (!check_file(facts.file, facts.earlier)) return kFailed;
         if (facts.earlier) {
             std::this_thread::sleep_until(began + kBetweenLooks);
             facts.now = read_snapshot(context, facts.unreachable);
@@ -94,9 +94,13 @@ private:
         return std::nullopt;
     }
 
-    // An empty `director` is the host name.
-    static bool check_file(CheckedFile& file, const std::string& director) {
-        const auto output = run_lvsd({"--check", "--lenient", "--json", "--config", file.path, "--name", director});
+    // The state directory has the certificates of the other directors.
+    static bool check_file(CheckedFile& file, const std::optional<state::Snapshot>& running) {
+        std::vector<std::string> words{"--check", "--lenient", "--json", "--config", file.path};
+        if (running) words.insert(words.end(), {"--name", running->cluster.name});
+        if (running && !running->daemon.state_dir.empty())
+            words.insert(words.end(), {"--state-dir", running->daemon.state_dir});
+        const auto output = run_lvsd(std::move(words));
         boost::system::error_code error;
         const auto report = json::parse(output.out, error);
         if (error || !report.is_object()) {

@@ -135,6 +135,17 @@ def test_an_apply_needs_the_file_only_where_it_runs(cluster):
     check = ["lvsd", "--check", "--config", second.config, "--state-dir", second.state]
     wait_for(lambda: "no such file" not in second.node.run(check).stderr, 10, "lvsd --check knows the stored certificate")
     assert "no such file" in second.node.run([*check[:-1], second.node.directory]).stderr
+    assert "no such file" not in second.lvsctl("doctor", "--json", check=False).stdout
+
+
+@pytest.mark.full
+def test_doctor_asks_for_the_file_that_no_member_has(cluster):
+    _, second = make_members([cluster["d1"], cluster["d2"]], service(OWN_FILES))
+    findings = json.loads(second.lvsctl("doctor", "--json", check=False).stdout)
+    advice = [each["command"] for each in findings if "no such file" in each["summary"] + each["detail"]]
+    assert advice and all("put a valid certificate" in each for each in advice), findings
+    put_file(second.node, WWW)
+    wait_for(lambda: WWW in listed(second), 30, "the advice helps")
 
 
 # ---- ACME

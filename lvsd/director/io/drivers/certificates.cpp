@@ -15,6 +15,7 @@
 #include "lvsd/proxy/io/certificate.hpp"
 #include "lvsd/proxy/wire.hpp"
 #include "lvsd/runtime/runtime.hpp"
+#include "lvsd/state/problems.hpp"
 
 namespace lvs::director {
 namespace {
@@ -151,7 +152,7 @@ std::vector<config::Diagnostic> certificate_warnings(const model::Config& config
     if (const auto store = cluster::read_store(state_dir).store; shared.merge(store.taken, store.shared))
         files = SharedFiles().preview(shared, {.id = store.owner.director}, files, MissingFiles::remove);
     for (const auto& fault : files.faults())
-        out.push_back({path, 0, 0, fault});
+        out.push_back({path, 0, 0, fault, state::alert_of({state::Cause::certificate}, {}).command});
     if (std::ranges::any_of(config.services, &model::VirtualService::acme) && ::access("/usr/bin/uacme", X_OK) != 0)
         out.push_back({path, 0, 0, "`acme` needs the program /usr/bin/uacme; install the package uacme"});
     if (const auto& file = config.acme.ca_file; !file.empty() && ::access(file.c_str(), R_OK) != 0)
