@@ -54,9 +54,8 @@ std::string render_clients(const boost::json::value& answer, const View& view) {
     const auto where =
         fmt::format("of {} in the last {}", text_of(answer.at("director")), span_in(answer.at("span_us")));
     const auto& heaviest = answer.at("heaviest").as_array();
-    auto out = heaviest.empty()
-                   ? fmt::format("No clients {}. Each director counts its own, so ask the master.\n", where)
-                   : section("The heaviest clients " + where, table_of_clients(heaviest));
+    auto out = heaviest.empty() ? fmt::format("No clients {}.\n", where)
+                                : section("The heaviest clients " + where, table_of_clients(heaviest));
     if (!answer.at("complete").as_bool())
         out +=
             fmt::format("The counts of IPVS are too low: the kernel has listed only {} of its connections in time.\n",
@@ -65,6 +64,18 @@ std::string render_clients(const boost::json::value& answer, const View& view) {
         out += '\n' + section("Limited by rate_limit or max_client_connections", table_of_clients(limited));
     if (const auto& blocked = answer.at("blocked").as_array(); !blocked.empty())
         out += '\n' + section("Blocked", table_of_blocks(blocked));
+    return out;
+}
+
+// Names the other directors that get clients.
+std::string clients_elsewhere(const Context& context) {
+    const auto overview = fetch_overview(context.source, {});
+    if (!overview) return {};
+    std::string out;
+    for (const auto& peer : overview->cluster.peers())
+        if (peer.state == state::PeerState::present && (peer.masters != 0 || peer.is_announcing))
+            out += fmt::format("{0} {1}, and counts its own clients: lvsctl --host {0} clients\n", printable(peer.name),
+                               peer.masters != 0 ? "is master" : "announces addresses");
     return out;
 }
 
@@ -82,7 +93,8 @@ public:
             ask(context.source, {"ListClients", {service_, CallOptions{{"sort", order_}, {"count", count_}}}, kLong});
         if (!answer) return report_error(answer.error());
         if (context.json) return report_json(*answer);
-        return print_paged(render_clients(boost::json::parse(*answer), view_of_terminal()), context.use_pager);
+        return print_paged(clients_elsewhere(context) + render_clients(boost::json::parse(*answer), view_of_terminal()),
+                           context.use_pager);
     }
 
 private:
