@@ -114,7 +114,7 @@ protected:
     int change(const Context& context, const char* method, CallOptions options, const std::string& done,
                const std::string& unchanged) const {
         options["dry_run"] = is_dry_run_;
-        const auto text = ask(context.source, {method, {client_, std::move(options)}});
+        const auto text = ask(context.source, {method, {client_, std::move(options)}, kLong});
         if (!text) return report_error(text.error());
         if (is_dry_run_) return report_dry_run(context, *text);
         const auto answer = boost::json::parse(*text);

@@ -185,7 +185,7 @@ void Director::derive(Time now, const Observed& observed) {
     if (desired().is_running()) {
         reloader_.update_rollouts(now);
         cluster_.update_history(now);
-        commands_.send_replies(now);
+        commands_.send_replies(now, observed);
         cluster_.flush(now, reloader_.has_rollout(), out_.desired(), out_.effects());
         config_.derive();
         table_.derive();

@@ -159,10 +159,11 @@ struct Observed {
     const ipvs::SysctlValues& sysctls;
     const std::vector<Process>& proxies;
     const ProxyTotals& proxy_totals;
-    std::string ipvs_error{};       // empty: the kernel takes the table
-    std::string proxy_error{};      // empty: lvsd-proxy can serve
-    bool is_table_settled = false;  // the kernel has the desired table
-    bool is_table_stopped = false;  // see Ending
+    std::string ipvs_error{};        // empty: the kernel takes the table
+    std::string proxy_error{};       // empty: lvsd-proxy can serve
+    bool is_table_settled = false;   // the kernel has the desired table
+    bool is_table_stopped = false;   // see Ending
+    bool is_writing_blocks = false;  // nftables has neither taken nor refused Desired::blocked
     bool lacks_checker = false;
     bool has_former_proxy = false;              // it has connections that nobody counts
     proxy::OpenConnections open_connections{};  // for Desired::moves

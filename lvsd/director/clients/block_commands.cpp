@@ -95,7 +95,7 @@ void BlockCommands::reply_when_arrived(Time now, RequestId id, const Prefix& net
     const boost::json::object answer{{"client", client_text(network)},
                                      {"changes", has_changed},
                                      {"overlapping", boost::json::array(others.begin(), others.end())}};
-    requests_.await_overrides(now, id, boost::json::serialize(answer));
+    requests_.await_blocks(now, id, boost::json::serialize(answer));
 }
 
 }  // namespace lvs::director

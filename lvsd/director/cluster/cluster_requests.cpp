@@ -205,6 +205,12 @@ void ClusterRequests::await_overrides(Time now, RequestId id, std::string answer
                         AwaitArrival{cluster::Topic::overrides, replica_.overrides().version(), std::move(answer)}});
 }
 
+// The store answers in a later step, and by then the driver has the blocks.
+void ClusterRequests::await_blocks(Time now, RequestId id, std::string answer) {
+    await_overrides(now, id, std::move(answer));
+    waiting_.back().needs_blocks = true;
+}
+
 void ClusterRequests::await_counts(Time now, RequestId id, const dbus::CountConnections& command,
                                    const cluster::Counted& own) {
     if (!command.is_local)
@@ -219,8 +225,10 @@ void ClusterRequests::on_counted(cluster::DirectorId from, const cluster::Counte
     if (auto* counts = std::get_if<AwaitCounts>(&found->what)) counts->answers.emplace(from, counted);
 }
 
-void ClusterRequests::update(Time now, Effects& out) {
+void ClusterRequests::update(Time now, bool is_writing_blocks, Effects& out) {
+    is_writing_blocks_ = is_writing_blocks;
     std::erase_if(waiting_, [&](const Waiting& each) {
+        if (is_held(each)) return false;
         const auto answer =
             std::visit([&](const auto& what) { return answer_to(now, what, now >= each.deadline); }, each.what);
         if (answer) out.emplace_back(Reply{each.id, *answer});
@@ -231,12 +239,14 @@ void ClusterRequests::update(Time now, Effects& out) {
 void ClusterRequests::answer_all(Time now, Effects& out) {
     for (auto& each : waiting_)
         each.deadline = now;
-    update(now, out);
+    update(now, false, out);
 }
 
 std::optional<Time> ClusterRequests::deadline() const {
-    if (waiting_.empty()) return std::nullopt;
-    return std::ranges::min_element(waiting_, {}, &Waiting::deadline)->deadline;
+    std::optional<Time> out;
+    for (const auto& each : waiting_)
+        if (!is_held(each)) out = earliest({out, each.deadline});
+    return out;
 }
 
 std::optional<dbus::Answer> ClusterRequests::answer_to(Time, const AwaitArrival& what, bool is_late) const {

@@ -23,11 +23,13 @@ public:
 
     // Replies once the connected members have stored the overrides as they are now. `answer` is a JSON object.
     void await_overrides(Time now, RequestId id, std::string answer);
+    // The same, but not before nftables has taken or refused the blocks here. Its driver limits that time.
+    void await_blocks(Time now, RequestId id, std::string answer);
     // Asks the connected members, and replies with their counts and `own`.
     void await_counts(Time now, RequestId id, const dbus::CountConnections& command, const cluster::Counted& own);
     void on_counted(cluster::DirectorId from, const cluster::Counted& counted);
 
-    void update(Time now, Effects& out);
+    void update(Time now, bool is_writing_blocks, Effects& out);
     void answer_all(Time now, Effects& out);  // lvsd stops
     [[nodiscard]] std::optional<Time> deadline() const;
 
@@ -51,11 +53,13 @@ private:
         RequestId id{};
         Time deadline{};
         std::variant<AwaitArrival, AwaitCounts, AwaitKey, AwaitJoin> what;
+        bool needs_blocks = false;
     };
     // These two refuse the request if they return false.
     [[nodiscard]] bool require_cluster(RequestId id, Effects& out) const;
     [[nodiscard]] bool require_key(RequestId id, Effects& out) const;
     [[nodiscard]] cluster::Holdings holdings() const;
+    [[nodiscard]] bool is_held(const Waiting& reply) const { return reply.needs_blocks && is_writing_blocks_; }
     // Absent: it waits on.
     [[nodiscard]] std::optional<dbus::Answer> answer_to(Time now, const AwaitArrival& what, bool is_late) const;
     [[nodiscard]] std::optional<dbus::Answer> answer_to(Time now, const AwaitCounts& what, bool is_late) const;
@@ -67,6 +71,7 @@ private:
     cluster::History& history_ = agent_.history();
     const Files& files_;
     std::vector<Waiting> waiting_;
+    bool is_writing_blocks_ = false;
 };
 
 }  // namespace lvs::director

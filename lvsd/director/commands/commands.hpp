@@ -29,7 +29,9 @@ public:
     void on_phase(Time now, Phase phase) override;
     void update(Time now, const Observed& observed);
     // Sends the replies that have waited for other members.
-    void send_replies(Time now) { cluster_requests_.update(now, out_.effects()); }
+    void send_replies(Time now, const Observed& observed) {
+        cluster_requests_.update(now, observed.is_writing_blocks, out_.effects());
+    }
 
     [[nodiscard]] Deadline deadline() const override {
         return if_after(out_.last_step().time, earliest({cluster_requests_.deadline(), servers_.deadline()}));

@@ -40,7 +40,8 @@ ClientIo::ClientIo(asio::io_context& loop, proxy::ProxyManager& proxy, LoopCallb
       reader_(loop) {}
 
 void ClientIo::reconcile_blocks(const ipvs::BlockedClients& blocked) {
-    constexpr Duration kBeforeReply = std::chrono::milliseconds(250);  // usually the block holds when lvsctl returns
+    // The block usually holds here when lvsctl returns on another member.
+    constexpr Duration kBeforeReply = std::chrono::milliseconds(250);
     proxy_.set_blocked(blocked.networks.sorted);
     const bool has_rules = !blocked.keys.empty();
     table_.reconcile(has_rules ? std::optional(block_table(blocked)) : std::nullopt, has_rules, kBeforeReply);
@@ -49,6 +50,7 @@ void ClientIo::reconcile_blocks(const ipvs::BlockedClients& blocked) {
 void ClientIo::on_table(ipvs::NftTable::News news) const {
     using enum ipvs::NftTable::News;
     if (news != written) callbacks_.emit(nft_table_event(table_.name(), table_.error(), news == repaired));
+    callbacks_.on_change();
 }
 
 void ClientIo::carry_out(const CountClients& count) {

@@ -21,6 +21,7 @@ public:
     void reconcile_blocks(const ipvs::BlockedClients& blocked) override;
     void remove_blocks() override { table_.remove(); }
     void carry_out(const CountClients& count) override;
+    [[nodiscard]] bool is_writing_blocks() const { return !table_.is_settled() && table_.error().empty(); }
     void add_problems(state::Problems& out) const { add_error(out, state::Cause::block, table_.error()); }
 
 private:

@@ -226,6 +226,7 @@ Observed MainLoop::observe() {
             .proxy_error = proxy_.manager().error(),
             .is_table_settled = kernel.is_settled(),
             .is_table_stopped = kernel.is_stopped(),
+            .is_writing_blocks = clients_.is_writing_blocks(),
             .lacks_checker = checks_->lacks_workers(),
             .has_former_proxy = proxy_.has_uncounted_former(),
             .open_connections = proxy_.manager().open_connections(),

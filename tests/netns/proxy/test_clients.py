@@ -153,8 +153,11 @@ def test_a_table_of_unknown_blocks_goes_and_a_failure_of_nft_is_an_alert(make_cl
     node.run(["nft", "add", "table", "inet", "lvsd_blocks"])
     director = Member(node, '[virtual_service.web]\naddress = "192.0.2.10:80"\nservers = ["192.0.2.11"]\n').start(hosts="")
     wait_for(lambda: not node.run(["nft", "list", "tables"]).stdout, 20, "the table is gone")
-    node.run(["nsenter", "--mount", "--target", str(director.process.pid), "mount", "--bind", "/bin/false", "/usr/sbin/nft"])
-    director.lvsctl("block", BAD, check=False)  # lvsd waits only a moment for nft
+    slow = node.directory / "nft"
+    slow.write_text("#!/bin/sh\nsleep 1\nexit 1\n")
+    slow.chmod(0o755)
+    node.run(["nsenter", "--mount", "--target", str(director.process.pid), "mount", "--bind", slow, "/usr/sbin/nft"])
+    assert "still reach the services in IPVS" in director.refusal("block", BAD)
     wait_for(lambda: "needs nftables" in director.evidence("driver"), 20, "the alert")
     assert "still reach the services in IPVS" in director.refusal("block", BAD)
     director.lvsctl("unblock", BAD)

@@ -77,7 +77,7 @@ def test_the_heaviest_client_is_named_and_blocked(make_cluster, forward):
         wait_for(lambda: is_fast(links[bad][0]), 60, "it is on the fast path")
     for address in (bad.address(), bad.address(6)):
         director.lvsctl("block", address)
-    wait_for(lambda: "ip6 saddr" in table(), 60, "the table is there")
+    assert "ip6 saddr" in table()
     assert not any(echoes(link, 1) for link in links[bad][:3]) and all(echoes(link) for link in links[good])
     assert all(echoes(connect(good, *way)) for way in ways), "they leave ways on the fast path"
     for way in ways[:2]:
