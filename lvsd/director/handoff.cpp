@@ -138,6 +138,7 @@ private:
                                   ipvs::parse_service_key(get("address")).value(),
                                   {parse_endpoint(get("choice")).value(), get("host")}};
         known.is_healthy = has("healthy") && get<bool>("healthy");
+        known.is_in_doubt = has("in_doubt") && get<bool>("in_doubt");
         if (has("primary")) known.primary = engine::Choice{parse_endpoint(get("primary")).value(), get("primary_host")};
         out_.choices.push_back(std::move(known));
     }
@@ -220,6 +221,7 @@ json::object record_of(const engine::KnownChoice& known) {
                      {"service", known.service},
                      {"address", ipvs::to_string(known.key)}};
     if (known.is_healthy) out["healthy"] = true;
+    if (known.is_in_doubt) out["in_doubt"] = true;
     if (known.primary) {
         out["primary"] = to_string(known.primary->server);
         out["primary_host"] = known.primary->host;

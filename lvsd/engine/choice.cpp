@@ -8,12 +8,17 @@
 //   3. The first server that can serve is chosen, by tier and then in the order of the file. The choice waits for the
 //      first verdicts of earlier servers. A chosen server that still lives does not yield to one that is about to fail, too.
 //   4. The last choice stays, and nothing serves. So a drain of the only primary lets its sessions finish.
+//
+// A director that was away, or has no choice yet, may have missed a change of the primary. It is in doubt: it keeps its choice,
+// and nothing serves. The doubt ends for good when it follows another director, when a cluster manager names a server, or when
+// all servers have a verdict and only one claims the role. Servers that are deposed or taken out do not count.
 #include <algorithm>
 #include <numeric>
 #include <tuple>
 #include <utility>
 
 #include "lvsd/engine/impl.hpp"
+#include "lvsd/model/wanted_role.hpp"
 
 namespace lvs::engine {
 namespace {
@@ -53,6 +58,10 @@ bool has_passed(const Server& server) {
     return server.health == Health::up && !server.is_assumed;
 }
 
+bool has_primary_check(const model::RealServer& server) {
+    return std::ranges::any_of(server.checks, model::asks_for_primary);
+}
+
 // The server of `choice` in a new configuration: that of its host name, or else that of its address.
 Choice in_configuration(const Service& service, const Choice& choice) {
     for (const auto& server : service.status.config->servers)
@@ -73,13 +82,28 @@ bool is_choice(const Service& service, std::size_t index) {
     return choice && choice->server == server.address && !server.is_sorry;
 }
 
+bool stays_in_doubt(const Service& service) {
+    if (!selects_one(service)) return false;
+    const auto& servers = service.status.config->servers;
+    if (!servers.empty() && std::ranges::none_of(servers, has_primary_check)) return false;
+    if ((service.followed && position_of(service, *service.followed)) || service.sums.named == 1) return false;
+    std::size_t claims = 0;
+    for (std::size_t i = 0; i < service.configured; ++i) {
+        const auto& status = service.status.servers[i];
+        if (status.deposed_by || status.overrides.admin || !has_primary_check(servers[i])) continue;
+        if (status.claim == Claim::none) return true;
+        if (status.claim >= Claim::own || status.role == Role::primary) ++claims;
+    }
+    return claims > 1 || service.sums.ready == 0 || service.is_deferred;
+}
+
 std::optional<Choice> next_choice(const Service& service) {
     if (!selects_one(service)) return std::nullopt;
     if (const auto followed = service.followed ? position_of(service, *service.followed) : std::nullopt)
         return choice_of(service, *followed);
     const auto& last = service.status.choice;
     const auto chosen = last ? position_of(service, last->server) : std::nullopt;
-    if (service.is_deferred || (chosen && awaits_verdict(service, *chosen))) return last;
+    if (service.is_deferred || service.status.is_in_doubt || (chosen && awaits_verdict(service, *chosen))) return last;
     const bool can_stay = chosen && can_be_chosen(service, *chosen);
     if (can_stay && (!service.status.config->failback || !has_passed(service.servers[*chosen]) ||
                      service.status.servers[*chosen].claim != Claim::none))
@@ -100,6 +124,7 @@ void Engine::Impl::inherit_choice(Service& service, const Service* before) const
     if (!selects_one(service)) return;
     auto& choice = service.status.choice;
     service.is_deferred = defers_choices;
+    service.status.is_in_doubt = before == nullptr || before->status.is_in_doubt;
     if (before != nullptr) {
         service.followed = before->followed;
         service.awaits_healthy_choice = before->awaits_healthy_choice && defers_choices;
@@ -115,6 +140,7 @@ void Engine::Impl::inherit_choice(Service& service, const Service* before) const
     if (stored != nullptr) {
         choice = stored->choice;
         service.status.primary = stored->primary;
+        service.status.is_in_doubt = stored->is_in_doubt;
         service.awaits_healthy_choice = stored->is_healthy;
     }
     if (choice) choice = in_configuration(service, *choice);
@@ -123,9 +149,12 @@ void Engine::Impl::inherit_choice(Service& service, const Service* before) const
     };
     const auto chosen = choice ? position_of(service, choice->server) : std::nullopt;
     if (chosen && std::exchange(service.awaits_healthy_choice, false)) service.servers[*chosen].was_healthy = true;
-    if (choice && (before != nullptr || (chosen && is_used(*chosen)))) return;
+    const bool stays = choice && (before != nullptr || (chosen && is_used(*chosen)));
     const auto order = in_order_of_choice(service);
-    if (const auto used = std::ranges::find_if(order, is_used); used != order.end()) choice = choice_of(service, *used);
+    const auto used = std::ranges::find_if(order, is_used);
+    if (used == order.end()) return;
+    service.status.is_in_doubt = false;
+    if (!stays) choice = choice_of(service, *used);
 }
 
 void Engine::restore_choices(std::vector<KnownChoice> choices) {

@@ -177,6 +177,7 @@ struct KnownChoice {
     Choice choice;
     bool is_healthy = false;
     std::optional<Choice> primary{};  // as in ServiceStatus
+    bool is_in_doubt = false;         // likewise
     friend bool operator==(const KnownChoice&, const KnownChoice&) = default;
 };
 
@@ -314,8 +315,9 @@ struct ServiceStatus {
     Time since{};
     bool has_quorum = false;
     bool panics = false;
-    bool is_active = true;    // false: it follows a router that is not master here
-    bool is_leaving = false;  // no longer in the configuration
+    bool is_active = true;     // false: it follows a router that is not master here
+    bool is_leaving = false;   // no longer in the configuration
+    bool is_in_doubt = false;  // `choice` may be a former primary, so no server serves; see choice.cpp
     Late late = Late::no;
     std::uint32_t servers_up = 0;       // with the standbys
     std::optional<Choice> choice;       // it stays while no server can serve

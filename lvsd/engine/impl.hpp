@@ -248,7 +248,8 @@ void update_spared(Time now, Service& service, std::size_t index);
                                         const std::array<std::int64_t, kTiers>& ready_weight);
 
 // choice.cpp
-[[nodiscard]] bool selects_one(const Service& service);  // false for a removed service
+[[nodiscard]] bool selects_one(const Service& service);     // false for a removed service
+[[nodiscard]] bool stays_in_doubt(const Service& service);  // for a service that is in doubt
 [[nodiscard]] std::optional<Choice> next_choice(const Service& service);
 [[nodiscard]] bool is_choice(const Service& service, std::size_t index);
 

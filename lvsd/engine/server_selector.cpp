@@ -102,6 +102,7 @@ bool is_chosen(const Service& service, const Mode& mode, std::size_t index) {
     const auto eligibility = service.servers[index].eligibility;
     if (eligibility == Eligibility::out) return false;
     if (status.is_sorry) return (mode.sorry || mode.sorry_pools) && eligibility != Eligibility::down;
+    if (service.status.is_in_doubt) return false;
     if (selects_one(service)) return eligibility == Eligibility::ready && !mode.sorry && is_choice(service, index);
     if (mode.panic) return status.role != Role::other;
     return eligibility == Eligibility::ready && !mode.sorry && is_tier_needed(service, mode, index) &&
@@ -203,6 +204,7 @@ Shown shown_sorry(const Service& service, const Server& server) {
 
 std::string choice_text(const Service& service) {
     const auto& choice = service.status.choice;
+    if (service.status.is_in_doubt) return "none is chosen until only one can be the primary";
     if (!choice) return "none is chosen";
     return to_string(choice->server) + (service.followed == choice->server ? " is the master's choice" : " is chosen");
 }
@@ -458,6 +460,10 @@ void ServerSelector::update_service(Time now, Service& service, std::optional<st
     if (const auto standing = standing_of(service); standing != service.standing) {
         service.standing = standing;
         count_all(service);
+        only.reset();
+    }
+    if (service.status.is_in_doubt && !stays_in_doubt(service)) {
+        service.status.is_in_doubt = false;
         only.reset();
     }
     const auto before = service.mode;

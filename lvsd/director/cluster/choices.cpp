@@ -129,7 +129,7 @@ void Choices::update(Time now, engine::Engine& engine, const RemoteChoices& remo
         const bool holds = service.routers.empty() ? serves : std::ranges::any_of(service.routers, is_master);
         const auto* other = find_choice(remote, id);
         const bool is_intruder = update_intruder(now, service, holds, other);
-        const auto rank = update_rank(now, service, status, holds && !is_intruder, other);
+        const auto rank = update_rank(now, service, status, holds && !is_intruder && !status.is_in_doubt, other);
         std::optional<Endpoint> followed;
         if (should_follow(now, service, rank, other))
             followed = server_with_id(*status.config, other->server);
@@ -156,7 +156,7 @@ std::vector<engine::KnownChoice> Choices::known(const engine::Engine& engine) co
         if (!status.choice) continue;
         const auto* server = chosen_server(status);
         const bool is_healthy = server != nullptr && server->is_healthy;
-        out.push_back({service.name, status.key, *status.choice, is_healthy, status.primary});
+        out.push_back({service.name, status.key, *status.choice, is_healthy, status.primary, status.is_in_doubt});
     }
     return out;
 }

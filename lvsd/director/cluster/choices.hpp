@@ -9,7 +9,7 @@
 //   master         holds the address of the service, and has served it for kSettleTime or with the choice of its predecessor
 //   former_master  was `master` less than kFormerTime ago, and its server is the same and still works
 //   new_master     holds the address, and is not `master` yet
-//   backup         everything else; nobody follows it
+//   backup         everything else, and a director in doubt (lvsd/engine/choice.cpp); nobody follows it
 //
 // So a director that preempts, or that returns from a partition, takes the choice of the director that had the clients. In
 // a cluster without virtual routers, every director that serves holds the address.

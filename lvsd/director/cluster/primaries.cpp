@@ -154,6 +154,7 @@ void Primaries::depose(Time now, const std::vector<Authority>& authorities) {
         const auto& service = *engine_.service(name);
         if (!service.choice) continue;
         if (!follows_master) depose_for_unused(now, service, were_replicas);
+        if (service.is_in_doubt) continue;
         if (follows_master && replica_.key().empty()) reinstate(now, {name, service.choice->server});
         const auto* chosen = status_at(service, service.choice->server);
         if (chosen == nullptr || chosen->deposed_by || chosen->role != engine::Role::primary) continue;

@@ -26,7 +26,10 @@ RunningConfig::RunningConfig(Time now, const Start& start, engine::Engine& engin
     read_added_servers();
     engine_.restore(handoff_->services, std::move(overrides), handoff_->owned);
     if (start.has_warden) out_.transitions().restore(handoff_->notified);
-    engine_.restore_choices(handoff_->choices);
+    auto choices = handoff_->choices;
+    for (auto& known : choices)
+        known.is_in_doubt |= !start.has_warden;  // the disk can have any age
+    engine_.restore_choices(std::move(choices));
     engine_.defer_choices(now, true, out_.changes());
 }
 

@@ -77,6 +77,24 @@ def test_a_former_primary_waits_for_the_operator(cluster):
     wait_for(lambda: not director.status()["services"][0]["servers"][1]["deposed"], 30, "a replica is not deposed")
 
 
+@pytest.mark.parametrize("has_choice", [True, False], ids=["old-choice", "no-choice"])
+def test_a_director_that_starts_before_two_primaries_does_not_guess(cluster, has_choice):
+    redis(cluster["s1"])
+    director = Director(cluster["d1"], CONFIG)
+    if has_choice:
+        director.start()
+        wait_for(lambda: writes(director), 30, "s1 takes writes")
+        director.stop()
+    redis(cluster["s2"])
+    director.start()
+    wait_alert(director, "two-primaries")
+    assert not writes(director)
+    assert "until only one can be the primary" in wait_alert(director, "service-down")["detail"]
+    lvsctl(director, "disable", "db/10.77.0.11:6379")
+    wait_for(lambda: writes(director), 30, "s2 takes writes")
+    assert director.status()["services"][0]["servers"][0]["deposed"] == has_choice
+
+
 def test_a_full_primary_keeps_its_sessions_and_its_role(cluster):
     redis(cluster["s1"])
     director = Director(cluster["d1"], CONFIG).start()

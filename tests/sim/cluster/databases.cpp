@@ -199,6 +199,36 @@ void Database::fail_over_to_unused(Random& random) {
     order(dbus::ServerAction::enable);
 }
 
+// A director returns from a snapshot that is older than the last failover, while the others are off. It has no sessions.
+void Database::restore_alone(Random& random) {
+    make_replicas();
+    world_.wait(5s);
+    auto& restored = pick(random, world_.hosts);
+    const auto snapshot = restored.handoff;
+    const auto former = primary_;
+    fail_over(random);
+    await_directors();
+    world_.say(&restored, "returns alone from a snapshot");
+    for (auto& host : world_.hosts) {
+        host.downtime = &host == &restored ? 1s : 40s;
+        world_.lose_power(host);
+    }
+    restored.handoff = snapshot;
+    restored.may_have_lost_state = true;
+    servers_[former].is_deposed = false;
+    const auto watch = [&] {
+        for (const auto end = world_.now + 15s; world_.now < end; world_.wait(20ms))
+            if (weight_in(restored, former) > 0) world_.fail(restored, "it uses the primary of its snapshot");
+    };
+    watch();
+    if (random.chance(50)) restored.daemon->handle(director::Signal::restart);
+    if (random.chance(30)) servers_[former] = {};
+    watch();
+    if (has_manager_ || !servers_[former].is_writable) await_clients(1s);
+    await_directors();
+    servers_[former].is_deposed = servers_[former].is_writable;
+}
+
 void Database::switch_over(Random& random) {
     const auto next = pick_replica(random);
     world_.say(nullptr, "switchover to " + to_string(database_at(next)));
@@ -288,14 +318,15 @@ void Database::run(const std::vector<Action>& actions) {
     await_directors();
     for (std::size_t i = 0; i < std::min(actions.size(), kDatabaseActions); ++i) {
         Random random(actions[i].seed);
-        const auto kind = random.between(0, 9);
+        const auto kind = random.between(0, 10);
         if (kind <= 1) fail_over(random);
         if (kind == 2) fail_over_to_unused(random);
         if (kind == 3) switch_over(random);
         if (kind == 4) reinstate(random);
         if (kind == 5) make_replicas();
         if (kind == 6 || kind == 7) hinder(random);
-        if (kind >= 8) disturb_directors(random);
+        if (kind == 8 || kind == 9) disturb_directors(random);
+        if (kind == 10) restore_alone(random);
         await_directors();
         await_clients(10s);
         check_alerts();

@@ -44,6 +44,7 @@ private:
 
     void fail_over(Random& random);
     void fail_over_to_unused(Random& random);
+    void restore_alone(Random& random);
     void switch_over(Random& random);
     void restart_primary();
     void reinstate(Random& random);

@@ -114,6 +114,22 @@ TEST_F(Found, TheStoredPrimaryServesBehindAnObstacleUntilItIsGone) {
     EXPECT_EQ(status().state, ServiceState::down);
 }
 
+TEST_F(Found, AnOldChoiceServesOnceNoOtherServerCanBeThePrimary) {
+    const Choice first{of.servers[0].address};
+    engine.restore_choices({{"db", *ipvs::parse_service_key("TCP 192.0.2.10:80"), first, true, first, true}});
+    configure("primary");
+    finds(0, false, {Is::full});
+    EXPECT_EQ(table(), "10.0.0.1:80=0");
+    finds(1, true, {Is::fine, Says::primary}, Role::primary);
+    of.scheduler = "rr";
+    configure();
+    EXPECT_EQ(status().state, ServiceState::down);
+    finds(1, false, {Is::gone});
+    EXPECT_EQ(table(), kOnFirst);
+    finds(1, true, {Is::fine, Says::primary}, Role::primary);
+    EXPECT_EQ(table(), kOnFirst);
+}
+
 TEST_F(Found, ANamedPrimaryReturnsBehindAnObstacleUnlessAQueryHasFailed) {
     for (const bool has_query : {false, true}) {
         of.servers[0].checks = {tcp_check(8008), tcp_check(80)};
