@@ -10,7 +10,7 @@ lvs_library(lvs_director director.cpp full_nat.cpp handoff.cpp handoff_writer.cp
     cluster/primaries.cpp cluster/timeline_link.cpp
     commands/commands.cpp commands/replies.cpp commands/server_commands.cpp commands/server_guard.cpp
     config/former_addresses.cpp config/host_monitor.cpp config/host_names.cpp config/running_config.cpp
-    health/health_monitor.cpp health/named_checks.cpp health/poller.cpp health/self_check.cpp health/source_checks.cpp
+    health/health_monitor.cpp health/named_checks.cpp health/poller.cpp health/self_check.cpp health/side_checks.cpp
     health/tracker_checks.cpp
     loop/loop.cpp
     proxy/hung_servers.cpp proxy/outliers.cpp proxy/proxied_services.cpp proxy/proxy_writer.cpp

@@ -66,6 +66,7 @@ enum class AlertKind : std::uint8_t {
     module,
     driver,
     overloaded,
+    sentinel,
 };
 
 // An alert is urgent if clients notice it, or would after a failover or a restart.
@@ -155,6 +156,7 @@ inline constexpr std::array kAlertKinds{
     AlertKindRow{AlertKind::driver, "driver", Severity::warning, NoticedBy::self},
     AlertKindRow{AlertKind::overloaded, "overloaded", Severity::warning, NoticedBy::self,
                  "services lose waiting requests", "lvsctl status --all"},
+    AlertKindRow{AlertKind::sentinel, "sentinel", Severity::warning, NoticedBy::all},
 };
 constexpr auto& words(AlertKind) {
     return kAlertKinds;

@@ -78,6 +78,8 @@ constexpr std::array kCauses{
     CauseRow{Cause::source_blocked, AlertKind::source_blocked,
              "a server blocks the address that its clients come from with full NAT", "{0}",
              "mysqladmin flush-hosts  # on the server; then raise its max_connect_errors"},
+    CauseRow{Cause::sentinel, AlertKind::sentinel, "a Sentinel fails, so the others may lose their majority", "{0}",
+             "redis-cli -p 26379 sentinel masters  # on its host"},
     CauseRow{Cause::router_refused, AlertKind::router_failed,
              "the kernel refuses an address, a route or the adverts of a virtual router", "{0}",
              "journalctl -u lvsd LVSD_EVENT=vrrp-problem  # remove the cause; lvsd tries again by itself"},

@@ -35,6 +35,7 @@ enum class Cause : std::uint8_t {
     config_behind,
     check_skipped,
     source_blocked,
+    sentinel,
     router_refused,
     address_conflict,
     claim,  // subject: the router

@@ -20,12 +20,12 @@ void HealthMonitor::on_result(Time now, const CheckResult& result) {
 
 void HealthMonitor::on_skipped(const CheckSkipped& check) {
     if (tracked_.on_skipped(check)) return;
-    if (!sources_.on_run(check.id, false)) skipped_.on_skipped(engine_, check.id, check.reason);
+    if (!side_.on_run(check.id, model::ServerCondition::fine)) skipped_.on_skipped(engine_, check.id, check.reason);
 }
 
 void HealthMonitor::on_run(Time now, const CheckRun& run) {
     if (tracked_.on_run(run.id)) return;
-    if (sources_.on_run(run.id, run.condition == model::ServerCondition::blocked)) return;
+    if (side_.on_run(run.id, run.condition)) return;
     if (run.confirmed) engine_.on_reason(run.id, run.confirmed->up, run.confirmed->reason);
     engine_.on_run(now, run.id, run.run, out_.changes());
     skipped_.on_run(run.id);
@@ -40,7 +40,7 @@ void HealthMonitor::on_failures(Time now, const ConnectionsFailed& failed) {
 
 void HealthMonitor::derive(Time now, const Observed& observed) {
     if (resolution_.catch_up(config_.resolutions())) {
-        auto checks = sources_.configure(engine_, config_.resolution().full_nat.source_nat);
+        auto checks = side_.configure(engine_, config_.resolution().full_nat.source_nat);
         tracked_.configure(engine_.config().trackers, checks);
         desired_.checks.replace(std::move(checks));
         self_check_.configure(engine_.config(), host_.facts().full_nat.is_stock());
@@ -104,7 +104,7 @@ void HealthMonitor::describe(Readings& readings) const {
     readings.daemon.self_check_fault = self_check_.fault();
     readings.daemon.self_check_error = self_check_.why();
     add_error(readings.problems, state::Cause::check_skipped, skipped_.failure());
-    sources_.add_problems(readings.problems);
+    side_.add_problems(readings.problems);
     tracked_.add_problems(readings.problems);
     readings.obstacles = &host_.facts().obstacles;
     for (const auto& [service, obstacle] : host_.facts().obstacles) {

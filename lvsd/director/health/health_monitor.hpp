@@ -8,7 +8,7 @@
 
 #include "lvsd/director/config/running_config.hpp"
 #include "lvsd/director/health/self_check.hpp"
-#include "lvsd/director/health/source_checks.hpp"
+#include "lvsd/director/health/side_checks.hpp"
 #include "lvsd/director/health/tracker_checks.hpp"
 
 namespace lvs::director {
@@ -28,7 +28,7 @@ public:
 
     void describe(Readings& readings) const override;
     [[nodiscard]] std::uint64_t generation() const override {
-        return skipped_.generation() + sources_.generation() + tracked_.generation() + desired_.trackers.generation;
+        return skipped_.generation() + side_.generation() + tracked_.generation() + desired_.trackers.generation;
     }
 
 private:
@@ -46,7 +46,7 @@ private:
 
     SelfCheck self_check_;
     SkippedChecks skipped_;
-    SourceChecks sources_;
+    SideChecks side_;
     TrackerChecks tracked_;
     std::string certificate_error_;
     LastSeen resolution_, certificates_;

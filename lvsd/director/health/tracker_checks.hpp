@@ -14,7 +14,7 @@ namespace lvs::director {
 
 class TrackerChecks {
 public:
-    static constexpr std::uint32_t kFirstId = 1U << 31U;  // between the ids of the engine and those of SourceChecks
+    static constexpr std::uint32_t kFirstId = 1U << 31U;  // between the ids of the engine and those of SideChecks
     [[nodiscard]] static engine::CheckWanted check_of(const model::Tracker& tracker, model::CheckId id);
 
     // Appends its checks to `checks`. An unchanged check keeps its id and its result, also under another name.

@@ -215,6 +215,28 @@ def test_the_majority_of_the_sentinels_names_the_primary(folder, cluster):
     assert not director.children("lvsd-dbchecker")
 
 
+def test_one_silent_sentinel_is_an_alert(folder, cluster):
+    _databases.redis(folder, cluster["s1"], cluster["s2"])
+    ports = [26379, 26380, 26381]
+
+    def start(port):
+        settings = _servers.write(folder / f"{port}.conf", f"port {port}\nprotected-mode no\nsentinel monitor main 10.77.0.11 6379 3\n")
+        cluster["s2"].start(f"sentinel-{port}", ["redis-server", settings, "--sentinel"])
+
+    def details():
+        return [each["detail"] for each in roles.alerts(director, "sentinel")]
+
+    start(ports[0])
+    start(ports[1])
+    keys = f'master_name = "main", sentinels = {[f"10.77.0.12:{port}" for port in ports]}'
+    with cluster["s2"].in_namespace(lambda: socket.create_server(("", ports[2]))):
+        director = Director(cluster["d1"], config("10.77.0.11:6379", 'kind = "redis", role = "primary"', "2s", main=keys)).start()
+        wait_checks(director, main="up: is primary")
+        wait_for(lambda: details() == ["10.77.0.12:26381 names no primary of main"], 30, "the alert", interval=0.3)
+    start(ports[2])
+    wait_for(lambda: not details(), 30, "the alert ends", interval=0.3)
+
+
 @pytest.mark.parametrize("keys, complaint", [
     ('"postgres", source = "10.77.0.2"', "source is not possible, because libpq"),
     ('"mysql", fwmark = 7', "fwmark is not possible"),

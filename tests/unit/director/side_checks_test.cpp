@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/director/health/source_checks.hpp"
+#include "lvsd/director/health/side_checks.hpp"
 
 #include "rig.hpp"
 
 namespace lvs::director {
 namespace {
 
-TEST(SourceChecks, ABlockOfTheClientsAddressIsAProblemUntilItEnds) {
+TEST(SideChecks, ABlockOfTheClientsAddressIsAProblemUntilItEnds) {
     auto config =
         parsed(
             "[virtual_service.db]\naddress = '192.0.2.10:3306'\nforward = 'fullnat'\nservers = ['192.0.2.11']\n"
@@ -17,7 +17,7 @@ TEST(SourceChecks, ABlockOfTheClientsAddressIsAProblemUntilItEnds) {
     engine::Engine engine;
     engine::Changes changes;
     engine.configure(Time{}, config, changes);
-    SourceChecks sources;
+    SideChecks sources;
     const auto details = [&sources] {
         state::Problems problems;
         sources.add_problems(problems);
@@ -30,11 +30,11 @@ TEST(SourceChecks, ABlockOfTheClientsAddressIsAProblemUntilItEnds) {
     EXPECT_TRUE(checkers::validate({checks[1].check, checks[1].id, checks[1].target}));
     engine.on_verdict(Time{}, checks[1].id, {false, "blocked"}, changes);
     EXPECT_EQ(engine.service("db")->servers[0].state, engine::ServerState::starting);
-    EXPECT_FALSE(sources.on_run(checks[0].id, true));
-    EXPECT_TRUE(sources.on_run(checks[1].id, true));
+    EXPECT_FALSE(sources.on_run(checks[0].id, model::ServerCondition::blocked));
+    EXPECT_TRUE(sources.on_run(checks[1].id, model::ServerCondition::blocked));
     EXPECT_EQ(sources.configure(engine, {}).at(1).id, checks[1].id);
     EXPECT_EQ(details(), "192.0.2.11:3306 has blocked 192.0.2.10 (error 1129)");
-    sources.on_run(checks[1].id, false);
+    sources.on_run(checks[1].id, model::ServerCondition::fine);
     EXPECT_EQ(details(), "");
 }
 

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Checks that change no health, and only raise alerts. Pure. Owner: HealthMonitor.
+//
+// With full NAT, all clients come from a few source addresses. MariaDB and MySQL block an address after too many broken
+// logins, and the server's own check would not notice, because it comes from another one. So lvsd also logs in from
+// each source address. That sets the server's count back, and finds a block. On a director that does not have the
+// address, these checks are skipped.
+//
+// A redis check ends as soon as most Sentinels agree, so it misses a silent one. So lvsd repeats it with each Sentinel alone.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "ipvs/source_nat.hpp"
+#include "lvsd/director/part.hpp"
+#include "lvsd/engine/engine.hpp"
+#include "lvsd/state/problems.hpp"
+
+namespace lvs::director {
+
+class SideChecks {
+public:
+    // Appends its checks to those of the engine. `stock`: the source addresses with the kernel's module.
+    [[nodiscard]] std::vector<engine::CheckWanted> configure(const engine::Engine& engine,
+                                                             const ipvs::SourceNat& stock);
+    // False if the check is not one of these.
+    bool on_run(model::CheckId id, model::ServerCondition found);
+    void add_problems(state::Problems& out) const;
+    [[nodiscard]] std::uint64_t generation() const { return found_.generation; }
+
+private:
+    struct Purpose {
+        Endpoint server;
+        model::ServerCondition fault{};  // a run that finds it raises the problem
+        state::Cause cause{};
+        std::string detail;
+        friend auto operator<=>(const Purpose&, const Purpose&) = default;
+    };
+    using Wanted = std::map<Purpose, engine::CheckWanted>;
+    static void add_logins(const engine::Engine& engine, const ipvs::SourceNat& stock, Wanted& out);
+    static void add_sentinels(const engine::CheckWanted& of_server, Wanted& out);
+
+    std::map<Purpose, model::CheckId> ids_;
+    std::uint32_t next_id_ = UINT32_MAX;                                 // falls, while the ids of the engine rise
+    Versioned<std::map<model::CheckId, model::ServerCondition>> found_;  // by the last run
+};
+
+}  // namespace lvs::director
