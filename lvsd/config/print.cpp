@@ -8,8 +8,10 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <set>
 #include <utility>
 
+#include "lvsd/base/hash.hpp"
 #include "lvsd/config/value.hpp"
 #include "lvsd/model/proxy_values.hpp"
 #include "lvsd/model/tcp_proxy.hpp"
@@ -122,6 +124,31 @@ void each_user(std::string_view name, const VirtualService& service, const TakeS
         const auto users = model::parse_users(text);
         for (const auto& [user, hash] : users.hashes)
             take(name, "basic_auth", fmt::format("{} {}:{}", path, user, hash));
+    }
+}
+
+// The networks in the files of `allow`, `deny` and the like. Their order and the comments do not count.
+void each_network_file(std::string_view name, const VirtualService& service, const TakeSetting& take) {
+    std::set<std::pair<std::string_view, std::vector<std::string>>> taken;
+    const auto add = [&](std::string_view key, const model::Networks& networks) {
+        const auto file =
+            std::ranges::find_if(networks.written, [](const auto& each) { return each.starts_with('/'); });
+        if (file == networks.written.end() || !taken.emplace(key, networks.written).second) return;
+        std::uint64_t hash = 0;
+        for (const auto& network : networks.sorted)
+            hash = mixed(hash + hash_of(to_string(network)));
+        take(name, key, fmt::format("{} {:x}", *file, hash));
+    };
+    const auto add_rules = [&add](const model::Rules& rules) {
+        add("allow", rules.allow);
+        add("deny", rules.deny);
+        add("rate_limit_except", rules.rate_limit.except);
+    };
+    add_rules(service.proxy.rules);
+    add("trusted_proxies", service.proxy.trusted_proxies);
+    for (const auto& route : service.routes) {
+        add_rules(route.rules);
+        add("client", route.match.clients);
     }
 }
 
@@ -365,6 +392,7 @@ public:
             each_shared(name, model::service_members(), &service, &defaults, plain, take);
             each_server(name, service, take);
             each_user(name, service, take);
+            each_network_file(name, service, take);
             for (const auto& [group_name, group] : groups_of(service))
                 for (const auto& [key, text] : values_of(model::group_members(), group, nullptr, none))
                     take(name, key, fmt::format("{} {}", group_name, text));

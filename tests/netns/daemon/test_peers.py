@@ -122,6 +122,21 @@ def test_a_user_that_one_director_has_removed_is_a_difference(cluster):
     says(first, "same configuration", deadline=20)
 
 
+@pytest.mark.full
+@pytest.mark.parametrize("key, rules", [("deny", 'deny = ["FILE"]\nroutes = [{ respond = 204 }]'),
+                                        ("allow", 'routes = [{ respond = 204, allow = ["FILE"] }]')], ids=["service", "route"])
+def test_other_networks_in_a_file_are_a_difference(cluster, key, rules):
+    file = cluster["d1"].directory / "networks"
+    file.write_text("192.0.2.0/24\n")
+    first, second = start_pair(cluster, more=f'[virtual_service.s]\naddress = "{VIP}:80"\n{rules.replace("FILE", str(file))}\n')
+    file.write_text("192.0.2.0/24\n2001:db8::/32\n")
+    first.accept(first.config.read_text())
+    says(first, "lb-b has another configuration", key, deadline=20)
+    file.write_text("2001:db8::/32  # new\n192.0.2.0/24\n")
+    second.accept(second.config.read_text())
+    says(first, "same configuration", deadline=20)
+
+
 def test_a_reload_with_host_names_keeps_the_same_configuration(cluster):
     service = f'[virtual_service.s]\naddress = "{VIP}:80"\nresolve = "start"\nservers = ["localhost:80"]\n'
     first, second = start_pair(cluster, more=service)
