@@ -33,7 +33,7 @@ def run(ctx) -> list[dict]:
                         HERE / "_kernel_xdp.c", "-o", load.with_name("xdp.o")], check=True)
         command = ["/usr/bin/python3", HERE / "_kernel_guest.py", load, "stock", *(["ours"] if ours else []),
                    "--scale", scale, *parts]
-        text = ctx.vm(command, "--icount", "--cards", "--memory", "3072", "--timeout", "1800",
+        text = ctx.vm(command, "--icount", "--cards", "--memory", "3072", "--timeout", "3600",
                       "--kernel", kernel, "--ipvs", "bundled" if ours else "none")
     found = rows([json.loads(line) for line in text.splitlines() if line.startswith("{")])
     return found if kernel == "6.1" else [row | {"what": f"{row['what']}, Linux {kernel}"} for row in found]
