@@ -92,7 +92,9 @@ bool stays_in_doubt(const Service& service) {
         const auto& status = service.status.servers[i];
         if (status.deposed_by || status.overrides.admin || !has_primary_check(servers[i])) continue;
         if (status.claim == Claim::none) return true;
-        if (status.claim >= Claim::own || status.role == Role::primary) ++claims;
+        // The first verdict after a reload can be that of a trial, which names no role.
+        const bool passes = status.claim != Claim::denied && has_passed(service.servers[i]);
+        if (passes || status.claim >= Claim::own || status.role == Role::primary) ++claims;
     }
     return claims > 1 || service.sums.ready == 0 || service.is_deferred;
 }

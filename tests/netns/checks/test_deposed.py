@@ -95,6 +95,17 @@ def test_a_director_that_starts_before_two_primaries_does_not_guess(cluster, has
     assert director.status()["services"][0]["servers"][0]["deposed"] == has_choice
 
 
+def test_a_new_service_does_not_guess_after_its_checks_were_tried(cluster):
+    redis(cluster["s1"])
+    redis(cluster["s2"])
+    router = '[virtual_router.db]\ninterface = "eth0"\nvrid = 5\naddresses = ["10.77.0.100/24"]\n'
+    director = Director(cluster["d1"], router).start()
+    director.wait_routers("master")
+    director.accept(f'{router}track = ["t"]\n[tracker.t]\ninterface = "lo"\n{CONFIG}')  # a new tracker makes it try the checks
+    wait_alert(director, "two-primaries")
+    assert list(director.servers("db").values()) == ["standby", "standby"]
+
+
 def test_a_full_primary_keeps_its_sessions_and_its_role(cluster):
     redis(cluster["s1"])
     director = Director(cluster["d1"], CONFIG).start()
