@@ -85,7 +85,8 @@ def test_unicast_with_the_key_of_the_cluster(make_cluster, tmp_path):
             assert peers.get()["told"] == told and "multicast" not in peers.get()
 
         # Without an address on the interface, the second director is like one with the kernel's module.
-        cluster["d2"].run(["sh", "-ec", "ip link add name old link eth0 type macvlan; ip link set old addrgenmode none up"])
+        # With ARP, the first could learn this device for the second's address, and its unicast would miss eth0.
+        cluster["d2"].run(["sh", "-ec", "ip link add name old link eth0 type macvlan; ip link set old arp off addrgenmode none up"])
         second.accept(config(cluster, 100, more + '[sync]\ninterface = "old"\n'))
         wait_for(lambda: "by multicast without authentication" in first.log(), 20, "the first says that it falls back")
         wait_for(lambda: alerts(first).get("sync-exposed") == "eth0: another director needs multicast", 20, "and so does its status")
