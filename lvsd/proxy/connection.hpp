@@ -26,6 +26,7 @@ struct ServiceState {
     std::size_t clients = 0, servers = 0;  // its connections; one to a server counts for the service that opened it
     std::optional<Time> full;              // when it last lacked descriptors
     std::optional<Time> overloaded;        // when a queue last rejected a request, or lost one in an Overload
+    std::optional<Time> stalled;           // when `max_connections` had last left no place for `queue_timeout`
     CountedClients counted;                // only with `max_connections`
 };
 

@@ -119,6 +119,7 @@ struct WantFiles {  // lvsd reads the folders again and answers with Files
 struct Shortage {                             // once a second while it lasts
     std::vector<std::uint32_t> holders{};     // if a service lacks descriptors: those that have the most
     std::vector<std::uint32_t> overloaded{};  // services that lose waiting requests; at most kMaxCounted
+    std::vector<std::uint32_t> stalled{};     // overloaded services that have no place within `max_connections`
     friend bool operator==(const Shortage&, const Shortage&) = default;
 };
 using Report = std::variant<Hello, Alive, WantSockets, WantFiles, Shortage>;

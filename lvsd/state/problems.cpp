@@ -21,6 +21,10 @@ constexpr std::array kCauses{
              "ss -ltnp  # stop the program that has the port"},
     CauseRow{Cause::obstacle, AlertKind::no_answers, "this director keeps the clients of {1} from its servers", "{0}",
              "lvsd --check"},
+    CauseRow{Cause::max_connections, AlertKind::no_answers,
+             "service {1} is at `max_connections`, so new clients get no response",
+             "in the last minute no place became free within `queue_timeout`",
+             "lvsctl clients  # block one that has many connections, or raise the limit"},
     CauseRow{Cause::starting, AlertKind::starting, "lvsd is starting, and cannot show its services and routers yet",
              "it reads the kernel's table and looks up host names", "journalctl -u lvsd -n 20"},
     CauseRow{Cause::resuming, AlertKind::takeover_pending,
@@ -37,8 +41,9 @@ constexpr std::array kCauses{
              "the virtual routers do not run as they are configured", "{0}", "lvsctl reload  # tries again"},
     CauseRow{Cause::two_masters, AlertKind::two_masters, "{0}", "each director holds the virtual addresses",
              "lvsctl doctor; timeout 5 tcpdump -ni any vrrp  # on both", HostFault::adverts_dropped},
-    CauseRow{Cause::other_config, AlertKind::cluster, "{0}", "",
-             "lvsd --print-effective  # compare both, then on the right one: lvsctl apply"},
+    CauseRow{
+        Cause::other_config, AlertKind::cluster, "{0}", "",
+        "lvsd --print-effective  # compare both and the files that they name, then on the right one: lvsctl apply"},
     CauseRow{Cause::other_tables, AlertKind::cluster,
              "{1} has other Maglev tables, so it sends some clients to other servers", "",
              "lvsctl status --all  # on both: do the same servers have the same weights?"},
@@ -182,7 +187,7 @@ Alert alert_of(const Problem& problem, const Cluster& cluster) {
         return fmt::format(fmt::runtime(text), problem.detail, problem.subject, command_for_other_key(cluster));
     };
     const bool is_about_service = problem.cause == Cause::obstacle || problem.cause == Cause::overloaded ||
-                                  problem.cause == Cause::no_certificate;
+                                  problem.cause == Cause::no_certificate || problem.cause == Cause::max_connections;
     return {.summary = filled(row.summary),
             .detail = filled(row.detail),
             .command = filled(row.command),

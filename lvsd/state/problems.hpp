@@ -11,7 +11,8 @@ namespace lvs::state {
 // Alerts of the same severity have this order.
 enum class Cause : std::uint8_t {
     listen,
-    obstacle,  // subject: the service
+    obstacle,         // subject: the service
+    max_connections,  // likewise
     starting,
     resuming,
     no_lease,  // subject: the addresses

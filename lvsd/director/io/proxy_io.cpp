@@ -75,6 +75,8 @@ void ProxyIo::add_problems(state::Problems& out) const {
         out.push_back({state::Cause::proxy_descriptors, "", service});
     for (const auto& service : manager_.overloaded_services())
         out.push_back({state::Cause::overloaded, "", service});
+    for (const auto& service : manager_.stalled_services())
+        out.push_back({state::Cause::max_connections, "", service});
 }
 
 }  // namespace lvs::director

@@ -51,6 +51,8 @@ void mark_failing_services(const Readings& readings, const engine::Engine& engin
         if (service.mode == state::ServiceMode::ipvs) mark_if_kernel_fails(readings, service);
         if (service.mode == state::ServiceMode::ipvs || service.is_leaving) continue;
         if (readings.is_proxy_down) state::mark_as_failing(service, "lvsd-proxy does not run");
+        if (std::ranges::count(problems, state::Problem{state::Cause::max_connections, "", service.name}) != 0)
+            state::mark_as_failing(service, "it is at `max_connections`");
         for (const auto& address : service.addresses)
             if (readings.without_listener.contains(address))
                 state::mark_as_failing(service, "lvsd cannot listen on " + to_string(address));

@@ -353,6 +353,7 @@ Result<void> ProxyManager::on_report(unsigned worker, std::span<const std::uint8
     if (const auto* shortage = std::get_if<wire::Shortage>(&*report)) {
         note(shortage->holders, holders_);
         note(shortage->overloaded, overloaded_);
+        note(shortage->stalled, stalled_);
     }
     if (const auto* wish = std::get_if<wire::WantSockets>(&*report)) give_sockets(*workers_[worker], wish->is_v6);
     if (std::holds_alternative<wire::WantFiles>(*report)) give_files(worker);

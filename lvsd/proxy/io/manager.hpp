@@ -94,6 +94,8 @@ public:
     [[nodiscard]] std::vector<std::string> descriptor_holders() const { return recent(holders_); }
     // The names of the services that have lost waiting requests in the last minute.
     [[nodiscard]] std::vector<std::string> overloaded_services() const { return recent(overloaded_); }
+    // Likewise, those whose `max_connections` has left no place for `queue_timeout`.
+    [[nodiscard]] std::vector<std::string> stalled_services() const { return recent(stalled_); }
     // The active requests of a server include those that came through a removed service.
     [[nodiscard]] StatsTable::Total total(const std::string& service, std::uint64_t part) const;
     [[nodiscard]] const std::map<Endpoint, Fd>& listeners() const { return listeners_; }
@@ -152,7 +154,7 @@ private:
     bool is_transparent_ = false, opens_logs_ = false, lacks_slots_ = false;
     std::uint64_t dropped_lines_ = 0;  // in access logs
     Time last_drop_{};
-    Reported holders_, overloaded_;
+    Reported holders_, overloaded_, stalled_;
     std::string log_error_, folder_error_, socket_error_;
     BlockingWorker blocking_worker_{io_};
 };

@@ -196,7 +196,9 @@ void Worker::report_shortage() {
     bool is_full = false;
     for (const auto& [id, service] : services_) {
         is_full |= is_recent(service->full);
-        if (is_recent(service->overloaded) && out.overloaded.size() < wire::kMaxCounted) out.overloaded.push_back(id);
+        if (!is_recent(service->overloaded) || out.overloaded.size() == wire::kMaxCounted) continue;
+        out.overloaded.push_back(id);
+        if (is_recent(service->stalled)) out.stalled.push_back(id);
     }
     if (is_full) {
         std::vector<std::pair<std::size_t, std::uint32_t>> held;

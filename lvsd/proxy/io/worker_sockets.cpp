@@ -134,6 +134,7 @@ void Worker::resume_yielding() {
 void Worker::wait_for_place(Listener& listener) {
     unwatch(listener);
     limited_.push_back(&listener);
+    listener.last_place = now_;
     if (now_ - listener.last_limited > std::chrono::seconds(1)) listener.crowded = now_;
 }
 
@@ -145,6 +146,7 @@ void Worker::resume_limited() {
         listener->last_limited = is_wanted ? now_ : Time{};
         if (is_wanted && now_ - listener->crowded >= service.config->settings.queue_timeout) service.overloaded = now_;
         if (is_wanted && !balancer_->reserve_client(service)) {
+            if (now_ - listener->last_place >= service.config->settings.queue_timeout) service.stalled = now_;
             limited_.push_back(listener);
             continue;
         }

@@ -49,6 +49,7 @@ struct Worker::Listener : Source {
     std::shared_ptr<Service> service;
     Endpoint address;
     Time crowded{}, last_limited{};  // between these times, `max_connections` has let clients wait
+    Time last_place{};               // since then, it has left no place for them
 };
 
 struct Worker::Socket : Source {

@@ -248,6 +248,9 @@ def test_max_connections_holds_for_all_workers_and_across_a_reload_and_a_restart
     wait_for(lambda: len(served()) == 3, 30, "three are served")
     director.restart()
     wait_for(lambda: "loses requests" in str(director.alerts()), 30, "the alert comes")
+    urgent = wait_for(lambda: [each for each in director.status()["daemon"]["alerts"] if each["urgent"]], 30, "it pages")
+    assert "max_connections" in urgent[0]["summary"] and urgent[0]["command"].startswith("lvsctl clients")
+    assert director.status()["services"][0]["state"] == "failing"
     assert len(served()) == 3
     links.pop(0).close()
     wait_for(lambda: len(served()) == 3, 30, "the next one is served")
