@@ -371,9 +371,12 @@ private:
         if (!count(AlertKind::service_down)) return;
         auto command = "lvsctl status " + service.name;
         const auto peers = snapshot_.cluster.peers();
-        const auto better = std::ranges::find_if(peers, [this](const Peer& peer) {
+        std::uint64_t servers_up = 0;  // the totals come after the alerts
+        for (const auto& each : snapshot_.services)
+            servers_up += each.servers_up;
+        const auto better = std::ranges::find_if(peers, [servers_up](const Peer& peer) {
             return peer.ready && peer.same_config && peer.routers != 0 && peer.masters == 0 &&
-                   peer.servers_up > snapshot_.daemon.totals.servers_up;
+                   peer.servers_up > servers_up;
         });
         if (better != peers.end()) command += fmt::format("  # {} sees more servers: lvsctl switchover", better->name);
         add(AlertKind::service_down, service.state >= ServiceState::sorry ? service.since : WallTime{},
