@@ -148,17 +148,33 @@ void Primaries::depose_for_unused(Time now, const engine::ServiceStatus& service
     }
 }
 
+// The servers that claimed the role during a doubt lack the writes of the one that got the clients after it.
+void Primaries::depose_rivals(Time now, const engine::ServiceStatus& service) {
+    const auto& name = service.config->name;
+    for (const auto& server : service.servers) {
+        const engine::ServerId id{name, server.address};
+        if (rivals_.erase(id) == 0 || server.address == service.choice->server) continue;
+        if (!server.deposed_by && !server.seen_as_replica)
+            replica_.overrides().add(now, DeposedServer{ref_of(engine_, id), service.choice->server});
+    }
+    read_items(now);
+}
+
 void Primaries::depose(Time now, const std::vector<Authority>& authorities) {
     const auto were_replicas = std::exchange(replicas_, {});
     for (const auto& [name, follows_master] : authorities) {
         const auto& service = *engine_.service(name);
+        for (const auto& server : service.servers)
+            if (service.is_in_doubt && server.claim >= engine::Claim::own) rivals_.emplace(name, server.address);
         if (!service.choice) continue;
         if (!follows_master) depose_for_unused(now, service, were_replicas);
         if (service.is_in_doubt) continue;
         if (follows_master && replica_.key().empty()) reinstate(now, {name, service.choice->server});
         const auto* chosen = status_at(service, service.choice->server);
         if (chosen == nullptr || chosen->deposed_by || chosen->role != engine::Role::primary) continue;
-        if (chosen->claim == engine::Claim::denied || service.primary == service.choice) continue;
+        if (chosen->claim == engine::Claim::denied) continue;
+        depose_rivals(now, service);
+        if (service.primary == service.choice) continue;
         const auto former = service.primary;
         engine_.confirm_primary(name);
         if (!former) continue;

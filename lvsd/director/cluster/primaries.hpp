@@ -59,6 +59,7 @@ private:
     void read_items(Time now);  // gives the engine the marks, if the items have changed
     void depose_for_unused(Time now, const engine::ServiceStatus& service,
                            const std::set<engine::ServerId>& were_replicas);
+    void depose_rivals(Time now, const engine::ServiceStatus& service);
 
     cluster::Replica& replica_;
     engine::Engine& engine_;
@@ -66,6 +67,7 @@ private:
     std::map<engine::ServerId, Mark> marks_;  // only those of configured servers
     std::optional<std::uint64_t> read_;       // the generation of the items in `marks_`; absent: read them again
     std::set<engine::ServerId> replicas_;     // the servers whose promotion would depose a failed primary
+    std::set<engine::ServerId> rivals_;       // the servers that claimed the role while their service was in doubt
     std::vector<events::Event> events_;
 };
 

@@ -25,7 +25,7 @@ check = { kind = "redis", role = "primary", interval = "200ms", timeout = "10s",
 
 @pytest.fixture
 def cluster(make_cluster):
-    return make_cluster(topology.dr(directors=1, servers=2, clients=0))
+    return make_cluster(topology.dr(directors=2, servers=2, clients=0))
 
 
 def redis(node, *more):
@@ -92,7 +92,33 @@ def test_a_director_that_starts_before_two_primaries_does_not_guess(cluster, has
     assert "until only one can be the primary" in wait_alert(director, "service-down")["detail"]
     lvsctl(director, "disable", "db/10.77.0.11:6379")
     wait_for(lambda: writes(director), 30, "s2 takes writes")
-    assert director.status()["services"][0]["servers"][0]["deposed"] == has_choice
+    assert director.status()["services"][0]["servers"][0]["deposed"]
+
+
+def test_a_director_that_knows_no_more_is_not_advised(cluster):
+    redis(cluster["s1"])
+    redis(cluster["s2"])
+    router = '[virtual_router.db]\ninterface = "eth0"\nvrid = 5\nadvert_interval = "200ms"\naddresses = ["10.77.0.100/24"]\n'
+    pair = [Director(cluster[name], router + CONFIG).start() for name in ("d1", "d2")]
+
+    def has_ready_backup(director):
+        return any(peer["ready"] and (peer["masters"], peer["servers_up"]) == (0, 2) for peer in director.status()["cluster"]["directors"])
+
+    master = wait_for(lambda: next(filter(has_ready_backup, pair), None), 30, "the backup reports both servers")
+    wait_alert(master, "two-primaries")
+    assert "switchover" not in wait_alert(master, "service-down")["command"]
+
+
+def test_the_loser_is_deposed_also_if_the_old_choice_wins(cluster):
+    redis(cluster["s1"])
+    director = Director(cluster["d1"], CONFIG).start()
+    wait_for(lambda: writes(director), 30, "s1 takes writes")
+    director.stop()
+    other = redis(cluster["s2"])
+    wait_alert(director.start(), "two-primaries")
+    other.stop()
+    wait_for(lambda: writes(director), 30, "s1 takes writes")
+    assert [each["deposed"] for each in director.status()["services"][0]["servers"]] == [False, True]
 
 
 def test_a_new_service_does_not_guess_after_its_checks_were_tried(cluster):
