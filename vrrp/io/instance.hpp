@@ -79,7 +79,7 @@ public:
     // Kept by the VrrpThread: indexes into its list of trackers, with their weights.
     std::vector<std::pair<std::size_t, std::int32_t>> tracks;
     bool lacked_device = false;     // at the VrrpThread's last check
-    bool ran_before = false;        // it was running when the last reload came
+    bool ran_before = false;        // at the last reload it was running, or its sync group was master
     bool awaits_trackers = false;   // none has failed, but one has no result yet; that is not worth an event
     std::int32_t pending_loss = 0;  // priority that it lacks only because trackers have no result yet
     Verdict next_verdict;           // scratch: the argument for the next track()

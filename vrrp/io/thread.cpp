@@ -493,8 +493,15 @@ void VrrpThread::apply(Command& command) {
             if (has_election(router, family)) apply_one(id, family, router, command.held.contains(id));
     }
     regroup();
+    // A router that joins a master must not wait for new trackers, because the master would step down meanwhile.
+    for (auto& [name, group] : groups_)
+        if (std::ranges::count(group, State::master, &Instance::state) != 0)
+            for (auto* member : group)
+                member->ran_before = true;
     (void)watch_routers(now_);
+    moving_ = true;  // a group decides only after all members have their verdicts
     retrack(now_);
+    moving_ = false;
     for (auto& [name, group] : groups_)
         move_group(group);
     end_resuming();
