@@ -253,6 +253,17 @@ private:
             add(AlertKind::reload_refused, config.last_attempt, refusal, "", "lvsctl reload");
     }
 
+    // After a start or a reload, trackers get some time for their first result.
+    [[nodiscard]] bool awaits_trackers(const RouterInstance& instance) const {
+        constexpr auto kFirstResult = std::chrono::seconds(30);
+        const auto has_vital = [&](std::string_view health) {
+            return std::ranges::any_of(instance.trackers,
+                                       [&](const auto& each) { return each.weight == 0 && each.state == health; });
+        };
+        return instance.fault == RouterFault::tracker && has_vital("unknown") && !has_vital("down") &&
+               std::chrono::abs(snapshot_.taken - snapshot_.daemon.config.loaded) < kFirstResult;
+    }
+
     void check_router(const Router& router, const RouterInstance& instance) {
         const auto about = [&](std::string_view summary) {
             return fmt::format("virtual router {} ({}) {}", router.name, to_string(instance.family), summary);
@@ -263,7 +274,7 @@ private:
         if (!instance.held && instance.preempt_suspended && count(AlertKind::router_held))
             add(AlertKind::router_held, instance.since, about("leaves its addresses to the other director"),
                 "an operator ran lvsctl failover", "lvsctl release " + router.name);
-        if (instance.state == RouterState::fault && count(AlertKind::router_fault))
+        if (instance.state == RouterState::fault && !awaits_trackers(instance) && count(AlertKind::router_fault))
             add(AlertKind::router_fault, instance.since, about("cannot be master"), instance.explanation,
                 instance.fault == RouterFault::tracker
                     ? "lvsctl routers " + router.name
