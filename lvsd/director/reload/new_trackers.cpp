@@ -3,6 +3,7 @@
 
 #include <fmt/core.h>
 #include <algorithm>
+#include <array>
 #include <set>
 #include <utility>
 
@@ -38,11 +39,31 @@ bool runs_as_before(const model::Tracker& tracker, const model::Config& before, 
     return std::ranges::count(before.trackers, tracker) != 0;
 }
 
+bool are_grouped(const model::Config& config, const std::string& one, const std::string& other) {
+    return one != other && std::ranges::any_of(config.sync_groups, [&](const auto& group) {
+               return std::ranges::count(group.routers, one) != 0 && std::ranges::count(group.routers, other) != 0;
+           });
+}
+
+// The interface and the sources of a router, as trackers without a name. The unspecified address means any source.
+std::vector<model::Tracker> needs_of(const model::VirtualRouter& router) {
+    std::vector<model::Tracker> out;
+    for (const auto family : {Family::ipv4, Family::ipv6}) {
+        if (!has_election(router, family)) continue;
+        out.emplace_back().target = router.interface;
+        out.back().address = family == Family::ipv4
+                                 ? router.source4.value_or(IpAddress::from_v4(0))
+                                 : router.source6.value_or(IpAddress::from_bytes(std::array<std::uint8_t, 16>{}));
+    }
+    return out;
+}
+
 }  // namespace
 
 NewTrackers::NewTrackers(const engine::Engine& engine, const model::Config& next) : others_{.global = next.global} {
     const auto& before = engine.config();
     const auto predecessors = model::predecessors(identities_of(before.routers), identities_of(next.routers));
+    const auto former = [&](std::size_t i) { return predecessors[i] ? before.routers[*predecessors[i]].name : ""; };
     auto had = vital_trackers(before), has = vital_trackers(next);
     auto id = TrackerChecks::kFirstId;
     for (const auto& tracker : next.trackers) {
@@ -51,10 +72,29 @@ NewTrackers::NewTrackers(const engine::Engine& engine, const model::Config& next
         for (std::size_t i = 0; i < next.routers.size(); ++i) {
             const auto& name = next.routers[i].name;
             if (!has[name].contains(tracker.name)) continue;
-            const auto former = predecessors[i] ? before.routers[*predecessors[i]].name : "";
-            if (!is_same || !had[former].contains(tracker.name)) tried.routers[name] = is_master_of(engine, former);
+            if (!is_same || !had[former(i)].contains(tracker.name))
+                tried.routers[name] = is_master_of(engine, former(i));
         }
         if (!tried.routers.empty()) begin(model::CheckId{id++}, std::move(tried), engine);
+    }
+    // A master also depends on the other routers of its sync group.
+    for (std::size_t i = 0; i < next.routers.size(); ++i) {
+        const auto& router = next.routers[i];
+        std::map<std::string, bool> masters;
+        bool joins = false;
+        for (std::size_t other = 0; other < next.routers.size(); ++other) {
+            const auto& name = next.routers[other].name;
+            if (!are_grouped(next, router.name, name) || !is_master_of(engine, former(other))) continue;
+            masters[name] = true;
+            joins |= !are_grouped(before, former(i), former(other));
+        }
+        if (masters.empty()) continue;
+        if (joins && predecessors[i] && !is_master_of(engine, former(i)))
+            tried_[model::CheckId{id++}] = {
+                {}, masters, model::TrackerResult{false, router.name + " is not master here"}};
+        else if (!predecessors[i] || needs_of(before.routers[*predecessors[i]]) != needs_of(router))
+            for (const auto& need : needs_of(router))
+                begin(model::CheckId{id++}, {need, masters}, engine);
     }
 }
 
@@ -90,10 +130,12 @@ std::vector<engine::PlanFault> NewTrackers::faults() const {
     for (const auto& [id, tried] : tried_) {
         const auto& [tracker, routers, result] = tried;
         if (result && result->good != tracker.invert) continue;
-        const auto why = !result ? "it gave no result in time" : tracker.invert ? "it has `invert`" : result->why;
+        const auto why = !result ? "it gave no result within 10s" : tracker.invert ? "it has `invert`" : result->why;
+        const auto what = tracker.name.empty() ? "a router would hold back its sync group"
+                                               : "tracker " + tracker.name + " would be down";
         for (const auto& [router, is_master] : routers)
-            out.push_back({fmt::format("tracker {} would be down ({}), so this director could not {} master of {}",
-                                       tracker.name, why, is_master ? "stay" : "become", router),
+            out.push_back({fmt::format("{} ({}), so this director could not {} master of {}", what, why,
+                                       is_master ? "stay" : "become", router),
                            is_master});
     }
     return out;

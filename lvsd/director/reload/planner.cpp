@@ -15,6 +15,7 @@ constexpr Duration kTrialsLast = std::chrono::minutes(1);
 constexpr Duration kKnownNameWait = std::chrono::seconds(1);
 constexpr Duration kTrialStart = std::chrono::seconds(3);     // for the checker to start on a busy machine
 constexpr Duration kLongestTrial = std::chrono::seconds(10);  // with the lookups, less than callers of D-Bus wait
+static_assert(kLongestTrial == std::chrono::seconds(10), "NewTrackers::faults() names this limit");
 
 // A log that is broken already has its alert, and must not stop other changes.
 void add_unwritable_logs(std::vector<engine::PlanFault>& out, const ConfigLoaded& candidate,

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from labkit.director import Director
+from labkit.director import Director, Member
 from labkit.paths import ROOT
 from labkit.routers import DIRECTORS, VIP, config, holds, instance, took_over, wait_holds, wait_master
 from labkit.waiting import wait_for
@@ -304,8 +304,46 @@ def test_a_tracker_that_has_not_spoken_keeps_a_router_from_starting(cluster, sha
     director = Director(d1, config(150, extra='track = ["ready"]', more=text)).start()
     wait_for(lambda: instance(director)["reason"] == "fault: ready", 20, "it waits")
     assert not holds(d1) and tracker(director) == "unknown"
+    assert "router-fault" not in str(director.status()["daemon"]["alerts"])
     (shared / "go").touch()
     wait_for(lambda: holds(d1), 20, "master")
+
+
+GROUP = '[sync_group.both]\nrouters = ["web", "other"]\n'
+
+
+def other_router(interface):
+    return f'[virtual_router.other]\ninterface = "{interface}"\nvrid = 52\naddresses = ["192.0.2.20/24"]\n'
+
+
+def test_a_router_with_a_new_tracker_joins_a_master_and_moves_nothing(cluster, shared):
+    director = Director(cluster["d1"], config(150)).start()
+    wait_for(lambda: holds(director.node), 20, "master")
+    say(shared, 0)
+    director.accept(config(150, more=other_router("eth0") + 'advert_interval = "100ms"\ntrack = ["ready"]\n' + GROUP + script(shared)))
+    wait_for(lambda: holds(director.node, "192.0.2.20"), 20, "the new router is master")
+    assert took_over(director, 1)
+    say(shared, 1)
+    wait_for(lambda: not holds(director.node), 20, "the tracker counts")
+
+
+def test_a_router_that_would_hold_back_a_master_needs_force(cluster):
+    director = Member(cluster["d1"], config(150)).start()
+    wait_for(lambda: "web is master" in director.log(), 20, "master")
+
+    def refusal(interface):
+        director.config.write_text(config(150, more=other_router(interface) + GROUP))
+        return director.lvsctl("apply", check=False).stderr
+
+    assert "eth9 does not exist), so this director could not stay master of web" in refusal("eth9")
+    director.node.run("ip link add eth9 type veth peer name eth8".split())
+    assert "eth9 is down" in refusal("eth9")
+    director.node.run(["sh", "-c", "ip link set eth8 up; ip link set eth9 up"])
+    wait_for(lambda: "eth9 has no IPv4 address" in refusal("eth9"), 20, "it has a carrier")
+    director.accept(config(150, more=other_router("eth0")))
+    director.lvsctl("hold", "other")
+    assert "other is not master here" in refusal("eth0")
+    assert holds(director.node)
 
 
 # ---- files that are being written, and processes of other users ------------------------------------------------

@@ -21,10 +21,19 @@ model::TrackerResult read_tracked_interface(const model::Tracker& tracker) {
     const auto link = preflight::read_link_state(name);
     if (link.index == 0) return {false, fmt::format("interface {} does not exist", name)};
     if (!link.has_carrier) return {false, fmt::format("interface {} is down", name)};
+    // A tracker without a name stands for a router, which needs an address to send from.
+    const bool takes_any = tracker.name.empty() && tracker.address && tracker.address->is_unspecified();
+    const auto fits = [&](const IpAddress& own) {
+        if (!takes_any) return own == tracker.address;
+        return own.family() == tracker.address->family() && (own.family() == Family::ipv4 || own.is_link_local());
+    };
     const auto is_wanted = [&](const auto& each) {
-        return each.first.address == tracker.address && (each.second == name || each.second.starts_with(name + ':'));
+        return fits(each.first.address) && (each.second == name || each.second.starts_with(name + ':'));
     };
     if (!tracker.address || std::ranges::any_of(preflight::read_addresses(), is_wanted)) return {true};
+    if (takes_any)
+        return {false,
+                fmt::format("interface {} has no {} address to send from", name, to_string(tracker.address->family()))};
     return {false, fmt::format("interface {} does not have {}", name, to_string(*tracker.address))};
 }
 
