@@ -37,7 +37,7 @@ from labkit.director import Director
 from labkit.late import slab_bytes
 from labkit.priority import on_processor
 from labkit.say import LabError
-from labkit.waiting import wait_for
+from labkit.waiting import leaps_of_at_most, wait_for
 
 sys.path.insert(0, str(Path(__file__).parent))
 
@@ -140,7 +140,8 @@ def measure_late(cluster) -> list[dict]:
         return count * 1e9 / float(re.search(r"Requests per second: *([\d.]+)", told)[1])
 
     def each(url: str, count: int) -> float:
-        wait_for(lambda: spent(url, 16), 20, f"{url} answers")
+        with leaps_of_at_most(0.001):
+            wait_for(lambda: spent(url, 16), 20, f"{url} answers")
         return (spent(url, 32 + count) - spent(url, 32)) / count
 
     def costs() -> dict:
@@ -158,8 +159,9 @@ def measure_late(cluster) -> list[dict]:
     their_bytes = idle_bytes(cluster, lambda: slab_bytes("TCP|sock_inode_cache") // 2 +
                              4096 * int(Path(f"/proc/{haproxy.pid}/statm").read_text().split()[1]))
     haproxy.stop()
-    director = Director(cluster["d1"], LATE).start()
-    wait_for(lambda: "late binding: used" in director.screen("once80") and "lvsd-proxy is running" in director.log(), 60, "lvsd binds late")
+    with leaps_of_at_most(0.001):
+        director = Director(cluster["d1"], LATE).start()
+        wait_for(lambda: "late binding: used" in director.screen("once80") and "lvsd-proxy is running" in director.log(), 60, "lvsd binds late")
     our_bytes, ours = idle_bytes(cluster, in_table), costs()
     served = cluster["d1"].run(["cat", "/proc/net/ip_vs_conn"]).stdout.count(" 00000000 ")
     assert served <= 9 * 8, f"lvsd-proxy has served {served}; each run of ab opens up to 8 connections that it does not use"
