@@ -2,7 +2,7 @@
 cmake_minimum_required(VERSION 3.25)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG" CACHE STRING "the flags of a release")
 project(lvsd LANGUAGES C CXX)
-set(LVSD_VERSION 1.0.0) # project() takes only numbers
+set(LVSD_VERSION 1.0.0-rc2) # project() takes only numbers
 
 if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
     set(CMAKE_BUILD_TYPE Release CACHE STRING "Release or Debug" FORCE)

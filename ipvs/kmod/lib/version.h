@@ -3,6 +3,6 @@
 #ifndef LVS_LIB_VERSION_H
 #define LVS_LIB_VERSION_H
 
-#define LVS_VERSION "lvsd-1.0.0"
+#define LVS_VERSION "lvsd-1.0.0-rc2"
 
 #endif

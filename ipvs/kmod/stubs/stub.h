@@ -20,5 +20,5 @@ static void __exit lvs_stub_exit(void)
 module_init(lvs_stub_init);
 module_exit(lvs_stub_exit);
 MODULE_LICENSE("GPL");
-MODULE_VERSION("lvsd-1.0.0");
+MODULE_VERSION("lvsd-1.0.0-rc2");
 MODULE_DESCRIPTION("IPVS scheduler " LVS_STUB " (built into ip_vs)");

@@ -165,7 +165,7 @@ def test_the_command_line(cluster, tmp_path):
     good.write_text(router(150))
     bad = tmp_path / "bad.toml"
     bad.write_text("[virtual_router.web]\ninterfce = \"eth0\"\nvrid = 0\naddresses = [\"192.0.2.1/33\"]\n")
-    assert d1.run(["lvsd", "--version"]).stdout == "lvsd 1.0.0\n"
+    assert d1.run(["lvsd", "--version"]).stdout == "lvsd 1.0.0-rc2\n"
     assert d1.run(["lvsd", "--check", "--config", good]).returncode == 0
     refused = d1.run(["lvsd", "--check", "--config", bad], check=False)
     assert refused.returncode == 1
