@@ -178,11 +178,11 @@ foreach(dir lvsd vrrp checkers ipvs tests)
 endforeach()
 # Not lvsctl: ncurses wants other macros for the C library.
 lvs_use_pch(lvsd lvsd-checker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link vrrp_node ipvs_keeper dbus_demo
-    check-bench engine_bench lvsd-acme lvsd-witness witness_client lvsd-dbchecker)
+    check-bench engine_bench lvsd-acme lvsd-witness witness_client lvsd-dbchecker lvsd-metrics)
 if(LVSD_SANITIZE)
     # No test runs these under the sanitizers. They are built when they are named.
     set_target_properties(lvsd lvsctl lvs_ctl_new lvsd-proxy lvsd-link lvsd-acme lvsd-witness lvsd-import lab-load
-        lvsd-backup PROPERTIES EXCLUDE_FROM_ALL ON)
+        lvsd-backup lvsd-metrics PROPERTIES EXCLUDE_FROM_ALL ON)
 else()
     add_subdirectory(systemd)
 endif()

@@ -38,7 +38,7 @@ install(TARGETS lvsd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 
 # The programs of a running director. The demo builds only these.
 add_custom_target(lvsd-director DEPENDS lvsd lvsctl lvsd-checker lvsd-dbchecker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link lvsd-acme
-    lvsd-witness)
+    lvsd-witness lvsd-metrics)
 # The targets that the lab and a package need; no tests.
 add_custom_target(lvsd-all)
 add_dependencies(lvsd-all lvsd-director lvsd-import lvsd-backup)

@@ -273,6 +273,7 @@ int main(int argc, char** argv) {
     arguments.options.proxy_path = find_program("lvsd-proxy");
     arguments.options.acme_path = find_program("lvsd-acme");
     arguments.options.witness_path = find_program("lvsd-witness");
+    arguments.options.metrics_path = find_program("lvsd-metrics");
     CLI::App cli("lvsd: keeps virtual IP addresses available and balances their traffic over healthy real servers");
     declare(cli, arguments);
     try {

@@ -3,6 +3,7 @@
 // Reads [metrics], and checks the programs of `notify`.
 #include <fmt/core.h>
 
+#include "lvsd/base/host.hpp"
 #include "lvsd/config/value.hpp"
 
 namespace lvs::config {
@@ -18,6 +19,17 @@ void check_command(const Fields& fields, std::string_view key, const std::vector
 }
 
 void settle_section(Metrics& out, const Fields& fields, Report& report) {
+    for (auto& host : out.hosts) {
+        const auto name = normalise_pattern(host);
+        if (name && !name->starts_with('*'))
+            host = *name;
+        else
+            report.add(
+                fields.place_of("hosts"),
+                fmt::format(R"(`hosts` has {}, expected a name without port or wildcard, such as "lb.example.org")",
+                            in_quotes(host)));
+    }
+
     const auto* listen = fields.get<std::string>("listen");
     if (listen == nullptr && out.has_page)
         report.add(fields.place_of("page"), R"(`page` needs `listen`; add one, such as listen = "127.0.0.1:9107")");

@@ -11,8 +11,16 @@ foreach(name index.html page.css page.js http.js view.js services.js charts.js e
 endforeach()
 configure_file(page_files.cpp.in page_files.cpp @ONLY)
 
-lvs_library(lvs_metrics exposition.cpp families.cpp page.cpp ${CMAKE_CURRENT_BINARY_DIR}/page_files.cpp)
+lvs_library(lvs_metrics exposition.cpp families.cpp page.cpp)
 target_link_libraries(lvs_metrics PUBLIC lvs_state)
 
-lvs_library(lvs_metrics_io io/listen_socket.cpp io/server.cpp)
+lvs_library(lvs_metrics_io io/client.cpp io/listen_socket.cpp)
 target_link_libraries(lvs_metrics_io PUBLIC lvs_metrics lvs_runtime Threads::Threads)
+
+# lvsd links nothing of the rest.
+find_package(Boost 1.81 CONFIG REQUIRED)
+lvs_library(lvs_metrics_http connection_table.cpp http.cpp ${CMAKE_CURRENT_BINARY_DIR}/page_files.cpp)
+target_link_libraries(lvs_metrics_http PUBLIC lvs_metrics Boost::headers)
+add_executable(lvsd-metrics io/main.cpp)
+target_link_libraries(lvsd-metrics PRIVATE lvs_metrics_http lvs_sandbox Threads::Threads)
+install(TARGETS lvsd-metrics DESTINATION ${LVSD_LIBEXECDIR})

@@ -2,7 +2,7 @@
 //
 // lvs_metrics: what lvsd measures, as text for Prometheus.
 //
-//   Snapshot (lvsd/state) --+--> Exposition --slices--> Server (server.hpp) --HTTP--> the scraper
+//   Snapshot (lvsd/state) --+--> Exposition --slices--> lvsd-metrics (wire.hpp) --HTTP--> the scraper
 //   Stats (here)          --+
 //
 // Stats holds measurements that are not part of the state: histograms of durations, and counters. Main owns the only

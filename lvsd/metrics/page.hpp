@@ -1,40 +1,37 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The page of etc/cockpit without Cockpit: its files, and the JSON that it reads. No request changes anything. Pure.
+// The JSON that the page of etc/cockpit reads when it runs without Cockpit. No query changes anything. Pure.
 #pragma once
 
-#include <functional>
-#include <memory>
-#include <optional>
-#include <span>
+#include <cstdint>
 #include <string>
-#include <string_view>
 
 #include "lvsd/state/state.hpp"
 #include "lvsd/state/trends.hpp"
 
 namespace lvs::metrics {
 
-struct PageFile {
-    std::string_view path, text;
-};
-[[nodiscard]] std::span<const PageFile> page_files();  // CMakeLists.txt builds them in
-
-struct Resource {
-    std::string_view content_type;
-    std::string body;
-};
-
 inline constexpr std::uint32_t kPageServices = 50;  // in one answer
 
-// Makes a fresh snapshot, which takes time and updates the trends. Null: lvsd has none yet.
-using ReadStatus = std::function<std::shared_ptr<const state::Snapshot>()>;
+enum class PageView : std::uint8_t {
+    overview,  // as Overview() of lvsd/dbus/api.md, without servers
+    service,   // the same for one service, with its servers
+    trend,     // as Trend()
+};
 
-// The resource at a request target (RFC 9110, 7.1). Absent: there is none, or its query is wrong.
-//   /overview.json?filter=F&order=O&first=N    as Overview() of lvsd/dbus/api.md, without servers
-//   /service.json?name=S                       the same for one service, with its servers
-//   /trend.json?name=S                         as Trend()
-[[nodiscard]] std::optional<Resource> page_resource(std::string_view target, const ReadStatus& status,
-                                                    const state::Trends& trends);
+struct PageQuery {
+    PageView view = PageView::overview;
+    std::string name{};  // the service; for the overview, a part of the names or addresses to show
+    state::SortOrder order = state::SortOrder::name;
+    std::uint32_t first = 0;  // the number of services that the overview skips
+
+    // Whether `name` is short and no pattern. Anybody may ask, and a pattern can be costly.
+    [[nodiscard]] bool is_valid() const;
+    friend bool operator==(const PageQuery&, const PageQuery&) = default;
+};
+
+// Returns the answer to a valid query. It has only what every local user may read.
+[[nodiscard]] std::string page_json(const PageQuery& query, const state::Snapshot& snapshot,
+                                    const state::Trends& trends);
 
 }  // namespace lvs::metrics

@@ -212,6 +212,16 @@ constexpr std::array kMetrics{
          .doc = "Whether `listen` also serves a status page at /: that of Cockpit, without buttons and without the "
                 "timeline. It has no login. Everybody who can connect sees what `lvsctl status` shows to any user.",
          .example = "true"}),
+    member<&Metrics::hosts>(
+        {.key = "hosts",
+         .shown_to = Audience::everybody,
+         .min = 1,
+         .max = 64,
+         .doc = "Further host names under which a browser may open the page and the metrics. IP addresses, localhost, "
+                "the name of this machine and its aliases in /etc/hosts always work. Other names are refused, so that "
+                "a foreign site cannot read the status through your browser. Prometheus may use any name.",
+         .example = R"(["lb.example.org"])",
+         .otherwise = "none"}),
     at_restart(member<&Metrics::server_traffic>(
         {.key = "server_traffic",
          .doc = "Whether the metrics and the D-Bus objects have the packets, bytes and connections of each real "

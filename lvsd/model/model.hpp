@@ -238,6 +238,8 @@ struct Metrics {
     std::variant<std::monostate, Endpoint, std::string> listen;
     bool server_traffic = true;  // metrics and D-Bus objects have the traffic of each server
     bool has_page = false;       // `listen` also serves the status page
+    // Further names under which a browser may use `listen`, as normalise_host() returns them.
+    std::vector<std::string> hosts;
     friend bool operator==(const Metrics&, const Metrics&) = default;
 };
 

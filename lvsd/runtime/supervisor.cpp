@@ -131,6 +131,7 @@ Supervisor::Supervisor(asio::io_context& io, Program program, Callbacks callback
       process_(io),
       watchdog_(io),
       restart_(io),
+      throttle_(io),
       timeout_(program_.silence) {}
 
 Supervisor::~Supervisor() {
@@ -242,6 +243,7 @@ void Supervisor::kill_and_reap(Duration timeout) {
     }
     process_.close(ignored);
     watchdog_.cancel();
+    throttle_.cancel();
     reap();
 }
 
@@ -267,6 +269,11 @@ void Supervisor::lose(std::string reason) {
 }
 
 void Supervisor::wait_for_input() {
+    if (const auto pause = throttled_until_ - monotonic_now(); pause > Duration::zero()) {
+        throttle_.expires_after(pause);
+        throttle_.async_wait(guarded([](Supervisor& self) { self.receive(); }));
+        return;
+    }
     link_.async_wait(asio::posix::descriptor_base::wait_read, guarded([](Supervisor& self) { self.receive(); }));
 }
 
@@ -318,12 +325,37 @@ void Supervisor::receive() {
 // Reads the messages that have arrived.
 void Supervisor::drain() {
     reap();
+    if (program_.max_loop_percent < 100) {
+        receive_within_share();
+        return;
+    }
+
     const auto generation = generation_;
     int count = 0;
     while (count < kMessagesPerTurn && receive_one() && generation == generation_)
         ++count;
     if (count > 0) last_seen_ = monotonic_now();
     has_new_message_ = has_new_message_ || count > 0;
+}
+
+// Reads at most one message, and delays the next one in proportion to the processor time that this one took.
+void Supervisor::receive_within_share() {
+    constexpr Duration kCredit = std::chrono::seconds(1);
+    constexpr Duration kCostOfTurn = std::chrono::microseconds(50);  // the loop's own work, which is not measured
+
+    const auto now = monotonic_now();
+    if (now < throttled_until_) {
+        last_seen_ = now;  // this silence is not the fault of the process
+        return;
+    }
+
+    const auto before = read_clock_ns(CLOCK_THREAD_CPUTIME_ID);
+    if (!receive_one()) return;
+    const auto cost = Duration(read_clock_ns(CLOCK_THREAD_CPUTIME_ID) - before) + kCostOfTurn;
+
+    throttled_until_ = std::max(throttled_until_, now - kCredit) + cost * 100 / program_.max_loop_percent;
+    last_seen_ = monotonic_now();
+    has_new_message_ = true;
 }
 
 // Returns false if there is nothing more to read now, or if the message caused the loss of the worker.

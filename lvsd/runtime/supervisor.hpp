@@ -39,6 +39,9 @@ public:
         std::string name = "worker";                 // for the reason of on_lost
         Duration silence = std::chrono::seconds(3);  // initial timeout: a process without a message is replaced
         Duration grace{};                            // how long stop() waits between closing the link and SIGKILL
+        // The share of the loop's time that its messages and their callbacks may take, from 1 to 100. Beyond that they
+        // wait in the link. The unused share of the last second is available at once.
+        int max_loop_percent = 100;
     };
     struct Callbacks {
         // Gets the first message. If on_hello or on_message returns an error, the process is replaced, and on_lost gets
@@ -86,6 +89,7 @@ private:
     [[nodiscard]] bool is_starved(Duration over) const;
     void receive();
     void drain();
+    void receive_within_share();
     [[nodiscard]] bool receive_one();
     [[nodiscard]] bool take(std::span<const std::uint8_t> message);
     void flush();
@@ -104,6 +108,8 @@ private:
     asio::posix::stream_descriptor process_;  // pidfd
     asio::steady_timer watchdog_;
     asio::steady_timer restart_;
+    asio::steady_timer throttle_;
+    Time throttled_until_{};  // until then the process has used up `max_loop_percent`
     std::deque<Message> unsent_;
     pid_t pid_ = 0;
     std::vector<pid_t> dying_;  // killed and not yet reaped

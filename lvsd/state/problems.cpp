@@ -147,6 +147,8 @@ constexpr std::array kCauses{
              "lvsctl status {1}  # shows the pool; add servers, or raise `upper_threshold` or `max_connections`"},
     CauseRow{Cause::metrics, AlertKind::metrics, "lvsd does not serve its metrics", "{0}",
              "lvsctl reload  # once `listen` of [metrics] is free"},
+    CauseRow{Cause::metrics_process, AlertKind::metrics, "lvsd-metrics fails again and again", "{0}",
+             "journalctl -u lvsd  # after an upgrade, restart lvsd"},
     CauseRow{Cause::absent_hold, AlertKind::router_held,
              "virtual router {1} is not configured, and would return as held", "an operator ran lvsctl hold",
              "lvsctl release {1}"},

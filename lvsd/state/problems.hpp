@@ -63,6 +63,7 @@ enum class Cause : std::uint8_t {
     proxy_descriptors,  // subject: a service that has many
     overloaded,         // subject: the service
     metrics,
+    metrics_process,
     absent_hold,  // subject: the router
     state_not_stored,
     events_not_stored,

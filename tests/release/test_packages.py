@@ -76,7 +76,7 @@ CONTENTS = {
         "usr/sbin/lvsd", "usr/bin/lvsctl", "usr/libexec/lvsd/lvsd-checker", "usr/libexec/lvsd/lvsd-runner", "usr/libexec/lvsd/lvsd-proxy",
         "usr/libexec/lvsd/lvsd-resolver", "usr/libexec/lvsd/lvsd-link", "usr/libexec/lvsd/keepalived-notify",
         "usr/libexec/lvsd/lvsd-acme", "usr/libexec/lvsd/lvsd-acme-preload.so", "usr/libexec/lvsd/mail-notify",
-        "usr/libexec/lvsd/lvsd-witness", "usr/libexec/lvsd/lvsd-backup",
+        "usr/libexec/lvsd/lvsd-witness", "usr/libexec/lvsd/lvsd-backup", "usr/libexec/lvsd/lvsd-metrics",
         "usr/bin/lvsd-import", "usr/share/man/man1/lvsd-import.1.gz",
         "(usr/)?lib/systemd/system/lvsd-scripts.socket", "(usr/)?lib/systemd/system/lvsd-scripts@.service",
         "(usr/)?lib/systemd/system/lvsd.service", "usr/lib/sysusers.d/lvsd.conf", "usr/lib/tmpfiles.d/lvsd.conf",

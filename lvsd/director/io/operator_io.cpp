@@ -22,7 +22,7 @@ OperatorIo::OperatorIo(asio::io_context& loop, const Options& options, metrics::
       timeline_(loop, options.state_dir, callbacks, [this](const auto& alerts) { inherit_alerts(alerts); }),
       backlog_(loop, [this](events::Event event, Time when) { emit(std::move(event), when); }),
       notifier_(loop, options.runner_path, stats.notify, callbacks.emit),
-      metrics_(loop, [this](metrics::Format format) { return scrape(format); }) {}
+      metrics_(loop, options.metrics_path, metrics_callbacks()) {}
 
 Result<void> OperatorIo::listen(const std::string& socket_path) {
     bus_.emplace(loop_);
@@ -54,12 +54,7 @@ void OperatorIo::close() {
 
 // A metrics address that cannot be bound does not fail the reload, because no client traffic depends on it.
 void OperatorIo::configure_outputs(const model::Config& config) {
-    metrics_.set_page(config.metrics.has_page ? std::bind_front(&OperatorIo::page, this) : metrics::Server::Page());
-    metrics_failure_.reset();
-    if (const auto listening = metrics_.listen(config.metrics.listen); !listening) {
-        metrics_failure_ = state::Problem{state::Cause::metrics, to_string(listening.error())};
-        callbacks_.emit(events::daemon_event(ev::metrics_failed, Level::error, metrics_failure_->detail));
-    }
+    metrics_.configure(config.metrics);
     notifier_.configure(config);
     timeline_.set_director(config.cluster.name.empty() ? host_name_ : config.cluster.name);
 }
@@ -67,7 +62,7 @@ void OperatorIo::configure_outputs(const model::Config& config) {
 void OperatorIo::add_problems(state::Problems& out) const {
     add_error(out, state::Cause::notify, notifier_.failure());
     add_error(out, state::Cause::events_not_stored, timeline_.failure());
-    if (metrics_failure_) out.push_back(*metrics_failure_);
+    metrics_.add_problems(out);
 }
 
 // ---- callers ----------------------------------------------------------------------------------------------
@@ -92,12 +87,19 @@ metrics::Exposition OperatorIo::scrape(metrics::Format format) {
     return metrics::Exposition(shown ? shown : std::make_shared<const state::Snapshot>(), stats_, format);
 }
 
-std::optional<metrics::Resource> OperatorIo::page(std::string_view target) {
-    const auto status = [this] {
+metrics::Client::Callbacks OperatorIo::metrics_callbacks() {
+    const auto read_page = [this](const metrics::PageQuery& query) {
         refresh_(true);
-        return publisher_.shown();
+        const auto& shown = publisher_.shown();
+        return shown ? metrics::page_json(query, *shown, trends_) : std::string();
     };
-    return metrics::page_resource(target, status, trends_);
+    const auto on_failure = [this](const std::string& reason) {
+        callbacks_.emit(events::daemon_event(ev::metrics_failed, Level::error, reason));
+    };
+    return {.scrape = std::bind_front(&OperatorIo::scrape, this),
+            .read_page = read_page,
+            .on_failure = on_failure,
+            .on_recovery = callbacks_.on_change};
 }
 
 void OperatorIo::show(StatusPublisher::Snapshot snapshot) {

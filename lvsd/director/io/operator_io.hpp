@@ -22,7 +22,7 @@
 #include "lvsd/director/io/watchdog.hpp"
 #include "lvsd/director/loop/drivers.hpp"
 #include "lvsd/director/status/server_names.hpp"
-#include "lvsd/metrics/io/server.hpp"
+#include "lvsd/metrics/io/client.hpp"
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/state/alert_events.hpp"
 #include "lvsd/state/problems.hpp"
@@ -68,7 +68,7 @@ private:
     void inherit_alerts(const std::vector<events::AlertName>& alerts);
     void on_command(const dbus::Command& command, const dbus::Caller& caller, dbus::Reply reply);
     [[nodiscard]] metrics::Exposition scrape(metrics::Format format);
-    [[nodiscard]] std::optional<metrics::Resource> page(std::string_view target);
+    [[nodiscard]] metrics::Client::Callbacks metrics_callbacks();
 
     asio::io_context& loop_;
     metrics::Stats& stats_;
@@ -91,8 +91,7 @@ private:
     state::Trends trends_;
     std::optional<dbus::BusServer> bus_;
     Notifier notifier_;
-    metrics::Server metrics_;
-    std::optional<state::Problem> metrics_failure_;
+    metrics::Client metrics_;
 };
 
 }  // namespace lvs::director

@@ -24,6 +24,7 @@ struct Options {
     std::string proxy_path;     // the program that serves services with routes
     std::string acme_path;      // the program that orders certificates
     std::string witness_path;   // the program that speaks to etcd
+    std::string metrics_path;   // the program that serves the metrics and the page
 };
 
 // Loads and validates the configuration. Both `lvsd --check` and a reload use this function. With `instead`, as

@@ -15,8 +15,6 @@
 namespace lvs::metrics {
 namespace {
 
-constexpr int kBacklog = 16;
-
 Result<Fd> bound(int family, const sockaddr* address, socklen_t size, const std::string& what) {
     Fd fd(::socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     const int on = 1;
@@ -27,7 +25,7 @@ Result<Fd> bound(int family, const sockaddr* address, socklen_t size, const std:
 }
 
 Result<Fd> listening(Result<Fd> fd, const std::string& what) {
-    if (fd && ::listen(fd->get(), kBacklog) != 0) return fail_errno(errno, "metrics: listen on " + what);
+    if (fd && ::listen(fd->get(), SOMAXCONN) != 0) return fail_errno(errno, "metrics: listen on " + what);
     return fd;
 }
 

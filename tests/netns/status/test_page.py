@@ -141,5 +141,10 @@ def test_the_listener_serves_it_read_only_and_only_on_request(site):
     assert "(hidden)" in service and SECRET not in service
     assert json.loads(page.get(f"{LISTENER}/overview.json?filter=%3A25&order=name&first=0"))["matching"] == 1
     assert [status("/", "-X", "POST"), status("/orders.js"), status("/overview.json?order=size&first=0")] == ["405", "404", "404"]
+
+    # Chromium resolves every name below localhost to the loopback, and lvsd does not know this one.
+    page.call("Page.navigate", url=LISTENER.replace("127.0.0.1", "foreign.localhost") + "/metrics")
+    page.shows("body", "add the name to `hosts`")
+
     director.accept(director.config.read_text().replace("page = true", ""))
     assert [status("/"), status("/trend.json"), status("/metrics")] == ["404", "404", "200"]

@@ -89,6 +89,12 @@ TEST(Observe, MetricsListenOnTcpOrUnix) {
     EXPECT_THAT(errors_of("[metrics]\nlisten = '/" + std::string(107, 'x') + "'\n"), HasSubstr("f:2:10:"));
 }
 
+TEST(Observe, HostsOfThePageAreNames) {
+    EXPECT_THAT(good("[metrics]\nhosts = ['LB.example.']\n").metrics.hosts, testing::ElementsAre("lb.example"));
+    for (const std::string wrong : {"lb:9107", "*.example", "http://lb", ""})
+        EXPECT_THAT(errors_of("[metrics]\nhosts = ['" + wrong + "']\n"), HasSubstr("expected a name")) << wrong;
+}
+
 TEST(Cluster, ItsKeysAreRead) {
     const auto config = good(R"([cluster]
 channel = false
