@@ -14,7 +14,7 @@ lvs_library(lvs_director director.cpp full_nat.cpp handoff.cpp handoff_writer.cp
     health/tracker_checks.cpp
     loop/loop.cpp
     proxy/hung_servers.cpp proxy/outliers.cpp proxy/proxied_services.cpp proxy/proxy_writer.cpp
-    reload/new_trackers.cpp reload/planner.cpp reload/reloader.cpp reload/rollouts.cpp
+    reload/dry_run_policy.cpp reload/new_trackers.cpp reload/planner.cpp reload/reloader.cpp reload/rollouts.cpp
     table/closing.cpp table/table_writer.cpp
     tls/acme_orders.cpp tls/acme_pauses.cpp
     tls/certificates.cpp tls/shared_files.cpp tls/ticket_keys.cpp tls/tls.cpp tls/tls_agent.cpp

@@ -116,6 +116,21 @@ void NewTrackers::begin(model::CheckId id, Tried tried, const engine::Engine& en
     tried_.emplace(id, std::move(tried));
 }
 
+void NewTrackers::restrict_to(const DryRunPolicy& policy) {
+    std::set<model::CheckId> forbidden;
+    for (const auto& [id, tried] : tried_) {
+        if (policy.allows(tried.tracker, others_.global)) continue;
+        forbidden.insert(id);
+        untried_.push_back(tried.tracker.name);
+    }
+
+    for (const auto id : forbidden) {
+        tried_.erase(id);
+        others_.trackers.erase(id);
+    }
+    std::erase_if(checks_, [&](const engine::CheckWanted& check) { return forbidden.contains(check.id); });
+}
+
 void NewTrackers::on_trial(const TrialRun& run) {
     if (const auto found = tried_.find(run.id); found != tried_.end() && !found->second.result)
         found->second.result = {run.verdict.up, std::string(run.verdict.reason)};
@@ -138,6 +153,10 @@ std::vector<engine::PlanFault> NewTrackers::faults() const {
                                        is_master ? "stay" : "become", router),
                            is_master});
     }
+
+    for (const auto& name : untried_)
+        out.push_back({.sentence = fmt::format("tracker {} was not tried: {}", name, DryRunPolicy::kReason),
+                       .needs_force = false});
     return out;
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "lvsd/director/desired.hpp"
+#include "lvsd/director/reload/dry_run_policy.hpp"
 #include "lvsd/engine/plan.hpp"
 
 namespace lvs::director {
@@ -18,6 +19,8 @@ class NewTrackers {
 public:
     NewTrackers() = default;
     NewTrackers(const engine::Engine& engine, const model::Config& next);
+    // Leaves out the trackers that a dry run may not try. faults() names them, but they need no force.
+    void restrict_to(const DryRunPolicy& policy);
 
     [[nodiscard]] const std::vector<engine::CheckWanted>& checks() const { return checks_; }  // for Desired::trials
     [[nodiscard]] const TrackerTrials& others() const { return others_; }
@@ -37,6 +40,7 @@ private:
     std::map<model::CheckId, Tried> tried_;
     std::vector<engine::CheckWanted> checks_;
     TrackerTrials others_;
+    std::vector<std::string> untried_;  // the names of the trackers that restrict_to() has left out
 };
 
 }  // namespace lvs::director

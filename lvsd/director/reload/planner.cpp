@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/director/reload/planner.hpp"
 
+#include <fmt/core.h>
 #include <algorithm>
 #include <utility>
 
 #include "checkers/checkers.hpp"
+#include "lvsd/director/reload/dry_run_policy.hpp"
 #include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::director {
@@ -25,6 +27,17 @@ void add_unwritable_logs(std::vector<engine::PlanFault>& out, const ConfigLoaded
         if (std::ranges::count(before.services, path, log_of) == 0)
             out.push_back({"`access_log_file` would get no lines, because lvsd cannot " + to_string(error) +
                            " (under systemd, use /var/log/lvsd)"});
+}
+
+// Leaves out the checks that a dry run may not try. The plan already names their services; this adds the reason.
+void restrict_new_checks(engine::Plan& plan, const DryRunPolicy& policy) {
+    const auto is_forbidden = [&policy](const engine::CheckWanted& wanted) { return !policy.allows(wanted); };
+    const auto count = std::erase_if(plan.new_checks, is_forbidden);
+    if (count == 0) return;
+
+    const auto sentence =
+        fmt::format("{} {} not tried: {}", count, count == 1 ? "check was" : "checks were", DryRunPolicy::kReason);
+    plan.faults.push_back({.sentence = sentence, .needs_force = false});
 }
 
 }  // namespace
@@ -57,6 +70,7 @@ bool Planner::advance(Time now, Reload& reload, const Observed& observed) {
     if (reload.stage == resolving && has_addresses(now, reload) && (reload.table || !reload.needs_table)) {
         const bool may_try = reload.reader == Audience::admins;
         if (may_try && reload.role != Reload::Role::follower) reload.trackers = {engine_, reload.next(config_)};
+        if (may_try && !reload.applies()) reload.trackers.restrict_to(DryRunPolicy(engine_));
         const bool tries_trackers = !reload.trackers.has_all_results();
         make_plan(now, reload, observed, {});
         if (!may_try || (reload.plan.new_checks.empty() && !tries_trackers)) return true;
@@ -147,6 +161,7 @@ void Planner::make_plan(Time now, Reload& reload, const Observed& observed, std:
     reload.self_check_error =
         facts.self_check_error.empty() ? "" : self_check_error_after(now, reload, next, observed, false);
     reload.plan = engine::make_plan(now, engine_, next, facts);
+    if (reload.reader == Audience::admins && !reload.applies()) restrict_new_checks(reload.plan, DryRunPolicy(engine_));
 }
 
 }  // namespace lvs::director

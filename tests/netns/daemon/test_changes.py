@@ -4,6 +4,7 @@
 import json
 import shutil
 import signal
+import socket
 
 import pytest
 
@@ -140,6 +141,57 @@ def test_a_tracker_that_is_down_on_the_master_needs_force(rig):  # noqa: F811
     second.lvsctl("apply", "--force")
     wait_for(lambda: not holds(first.node, VIP), 20, "the plan was right")
     second.lvsctl("rollback")
+
+
+def with_program(place, command, user="root", timeout="60s", top=""):
+    """A configuration that depends on this program, so an apply tries it."""
+    keys = f'{json.dumps(command)}, user = "{user}", timeout = "{timeout}", interval = "10m"'
+    check = f'check = {{ kind = "script", command = {keys} }}'
+    if place == "server":
+        return config(top=top, more=f'[virtual_service.t]\naddress = "127.0.0.1:90"\nforward = "proxy"\nservers = ["{ONE}"]\n{check}\n')
+    tracker = check if place == "tracked check" else f"script = {keys}"
+    return config(top=f"{top}\ntracker.t = {{ {tracker} }}", router='track = ["t"]')
+
+
+@pytest.mark.parametrize("place", ["server", "tracked check", "tracked script"])
+def test_a_dry_run_starts_only_programs_that_run_anyway(rig, tmp_path, place):  # noqa: F811
+    first, _ = rig.members()
+    marker = tmp_path / "ran"
+    known, unknown = ["/usr/bin/env", "true"], ["/usr/bin/env", "touch", str(marker)]
+
+    def dry_run(draft):
+        return as_alice(first, "apply", "-", "--dry-run", "--force", input=draft).stdout
+
+    as_alice(first, "apply", "-", input=with_program(place, known))
+    assert "not tried" not in dry_run(with_program(place, known, timeout="50s"))
+
+    drafts = [with_program(place, unknown), with_program(place, known, user="nobody")]
+    if place == "server":
+        drafts.append(with_program(place, known).replace(ONE, TWO))
+    if place == "tracked script":
+        drafts.append(with_program(place, known, top="global.script_sandbox = false"))
+    for draft in drafts:
+        plan = dry_run(draft)
+        assert not marker.exists()
+        assert plan.count("not tried: only an apply starts a new program") == 2, "both members say so"
+
+    as_alice(first, "apply", "-", input=with_program(place, unknown))
+    wait_for(marker.exists, 20, "the apply starts it")
+
+
+def test_a_dry_run_sends_no_password_to_a_new_address(alone, tmp_path):
+    password = tmp_path / "password"
+    password.write_text("marker\n")
+    password.chmod(0o600)
+    checked = SITE + f'check = {{ kind = "redis", password_file = "{password}" }}\n'
+    as_alice(alone, "apply", "-", "--force", input=checked)
+
+    with alone.node.in_namespace(lambda: socket.create_server(("127.0.0.1", 8005))) as stranger:
+        plan = as_alice(alone, "plan", "-", input=checked.replace("8002", "8005"), check=False).stdout
+        stranger.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            stranger.accept()
+    assert "1 check was not tried" in plan
 
 
 def test_other_directors_have_a_say_and_learn_the_user(rig):  # noqa: F811

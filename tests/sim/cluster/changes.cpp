@@ -26,6 +26,33 @@ auto settings_of(const Host& host) {
 
 }  // namespace
 
+// The drivers of each member fail if they are asked to start this program.
+void World::plan_draft_with_program() {
+    const std::vector<std::string> program{"/bin/unreviewed"};
+    const model::Check check{.kind = "script", .params = {{"command", program}}};
+
+    model::Tracker tracker;
+    tracker.name = "unreviewed";
+    if (delays_.chance(50)) {
+        tracker.kind = model::TrackerKind::script;
+        tracker.script = program;
+    } else {
+        tracker.kind = model::TrackerKind::check;
+        tracker.check = check;
+    }
+
+    auto draft = config_;
+    draft.trackers.push_back(tracker);
+    for (auto& router : draft.routers)
+        router.track.push_back({tracker.name, 0});
+    for (auto& service : draft.services)
+        for (auto& server : service.servers)
+            if (delays_.chance(50)) server.checks.push_back(check);
+
+    other_files["draft"] = add_files(parsed(draft));
+    pick(delays_, hosts).daemon->command(dbus::Apply{.path = "draft", .rollout = {.is_dry_run = true}});
+}
+
 void World::try_changes() {
     auto& first = hosts.front();
     if (first.daemon->desired().config->services.empty()) return;
@@ -39,6 +66,7 @@ void World::try_changes() {
     first.daemon->command(dbus::Rollback{.rollout = {.is_dry_run = true}, .force = true});
     first.daemon->command(dbus::OverrideServer{.target = targets.front(), .action = drain, .is_dry_run = true});
     first.daemon->command(dbus::OverrideServer{targets.back(), drain}, {}, {"guest", true, {"guest"}});
+    plan_draft_with_program();
     wait(5s);
     if (before != std::pair(settings_of(first), settings_of(hosts.back())))
         fail(first, "a dry run or a user without rights has changed something");

@@ -294,7 +294,7 @@ private:
     void run_checks(const std::vector<model::CheckId>& ids);
 
     void reconcile_routers(const director::DesiredRouters& routers, const TrackerResults& results) override;
-    void reconcile_tracker_trials(const director::TrackerTrials&) override {}  // it tracks only services and checks
+    void reconcile_tracker_trials(const director::TrackerTrials& trials) override;
     void set_tracker_results(const director::DesiredRouters& routers, const TrackerResults& results) override;
     void read_roles() override;
     void reconcile_exports(const announce::Exports& exports, Duration) override { host_.exports = exports; }
@@ -574,6 +574,7 @@ private:
     [[nodiscard]] bool takes_connections(const Host& host, const ipvs::ServiceKey& key, const Endpoint& address) const;
     void check_masters();
     void try_changes();               // changes.cpp
+    void plan_draft_with_program();   // changes.cpp
     void block_services(Host& host);  // obstacles.cpp
     void check_no_failback();
     void check_same_choices();

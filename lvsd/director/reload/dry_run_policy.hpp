@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Says which checks and trackers a dry run may try. Nobody may have reviewed its configuration yet. So it starts a
+// program, or logs in with a password or key from a file, only as the running configuration does anyway. Pure.
+#pragma once
+
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "lvsd/engine/engine.hpp"
+
+namespace lvs::director {
+
+class DryRunPolicy {
+public:
+    // The reason for the operator, after "was not tried: ".
+    static constexpr std::string_view kReason =
+        "only an apply starts a new program, or makes a new login with a password or key from a file";
+
+    // `running` must outlive this object.
+    explicit DryRunPolicy(const engine::Engine& running);
+
+    // A check with a program or with credentials may differ from a running one only in its timing. Its target counts,
+    // too: that is the environment of the program, and the receiver of the credentials.
+    [[nodiscard]] bool allows(const engine::CheckWanted& wanted) const;
+
+    // A script needs a running tracker with the same arguments, user and sandbox. `global` is that of the tracker's own
+    // configuration.
+    [[nodiscard]] bool allows(const model::Tracker& tracker, const model::Global& global) const;
+
+private:
+    const model::Config& running_;
+    std::set<std::pair<Endpoint, model::Check>> privileged_checks_;  // the running ones, without their timing
+};
+
+}  // namespace lvs::director
