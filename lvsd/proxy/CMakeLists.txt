@@ -23,5 +23,5 @@ add_executable(lvsd-proxy io/address_watch.cpp io/main.cpp io/password_thread.cp
 target_link_libraries(lvsd-proxy PRIVATE lvs_proxy lvs_proxy_log lvs_proxy_tls lvs_sandbox PkgConfig::CRYPT)
 install(TARGETS lvsd-proxy DESTINATION ${LVSD_LIBEXECDIR})
 
-lvs_library(lvs_proxy_client io/files.cpp io/manager.cpp io/move_sockets.cpp)
+lvs_library(lvs_proxy_client io/files.cpp io/manager.cpp io/memory_files.cpp io/move_sockets.cpp)
 target_link_libraries(lvs_proxy_client PUBLIC lvs_proxy lvs_runtime PRIVATE lvs_netlink)

@@ -88,7 +88,7 @@ const Member* Scheduler::choose(SharedMemory& memory, const Endpoint& client, Av
         ++second_tries_;
         return counts ? least_used(memory, second_tries_, avoided) : by_hash(mixed(second_tries_), avoided);
     }
-    const auto turn = scheduling_.shares_turns ? memory.slots[members_.front().slots.widest()].turns++ : turns_++;
+    const auto turn = scheduling_.shares_turns ? memory.turns[members_.front().slots.widest()]++ : turns_++;
     return counts ? least_used(memory, turn, avoided) : in_turn(turn);
 }
 

@@ -4,16 +4,21 @@
 // lvsd with the processes that still have connections from before a restart. All zero is a valid value, and unused
 // pages cost nothing.
 //
-//   slots     one for each server whose connections are counted. lvsd assigns them (slot_table.hpp).
-//   rows      one for each process. A process writes only its own row of `cells`, so lvsd can clear the row of one that
-//             has died (limits.hpp).
+// It has two parts, each in a file of its own (io/mapping.hpp). The workers can only read the control part:
+//
+//   pids      for each row: its process.
+//   slots     one for each server whose connections are counted (slot_table.hpp).
+//   uses      for each slot of a service: the widest Use of its server in the pools.
+//   moves     the addresses that go to another director (move.hpp).
+//   blocks    the blocked clients.
+//
+// They write the counters:
+//
+//   cells     a process writes only its own row, so lvsd can clear the row of one that has died (limits.hpp).
 //   clients   the servers of persistent clients (scheduler.hpp).
 //   rates, connections   the counts of each client (client_limits.hpp).
-//   overloads   one for each pool, by its first slot (overload.hpp).
-//   uses      for each slot of a service: the widest Use of its server in the pools. Only lvsd writes them.
-//   moves     the addresses that go to another director (move.hpp). Only lvsd writes them.
+//   turns, overloads   for each pool, by its first slot: the position of its round robin, and its Overload.
 //   loads     for each row: how many clients the process has (client_share.hpp).
-//   blocks    the blocked clients. Only lvsd writes them.
 //   heaviest  for each row: the clients with the most load.
 //
 // An attacker may control a worker, so lvsd uses no number from here as an index without a bound.
@@ -22,6 +27,7 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <cstddef>
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/proxy/block_table.hpp"
@@ -31,23 +37,19 @@
 namespace lvs::proxy {
 
 struct SharedMemory {
-    static constexpr std::uint64_t kFormat = 1;  // changes with the layout, unless that only grows at its end
+    static constexpr std::uint64_t kFormat = 2;  // changes with the layout, unless that only grows at its end
     static constexpr std::size_t kSlots = 65536, kRows = 128, kBuckets = 65536, kClientBuckets = 32768;
     static constexpr std::size_t kMoves = 16384;
+    static constexpr std::size_t kLargestPage = 65536;  // in bytes, on any supported processor
     static constexpr std::uint16_t kNoSlot = 0;
 
     // The requests that a server may get. A process from before a restart has no other news of its servers.
     enum class Use : std::uint8_t { all, sessions, none };
     struct Slot {
-        std::atomic<Time> deadline;        // the TCP connections of this slot end then; Time::max(): never
-        std::atomic<std::uint64_t> turns;  // in the first slot of a pool: the position of its round robin
+        std::atomic<Time> deadline;  // the TCP connections of this slot end then; Time::max(): never
         // For the next lvsd: hashes of the service's name, of its first address and of the server.
         std::uint64_t name, address, server;
         Duration drain_timeout;
-    };
-    struct Row {
-        std::atomic<std::uint32_t> pid;         // 0: the row is free
-        std::atomic<std::uint32_t> counts_all;  // 1: the process takes no clients, and each of its own has a slot
     };
     struct Cell {
         std::atomic<std::int32_t> requests;  // or connections
@@ -80,23 +82,31 @@ struct SharedMemory {
         return static_cast<std::uint64_t>(std::max<std::int64_t>(sum, 0));
     }
 
+    // The control part.
     std::uint64_t format;
-    std::uint64_t seed;                    // random, for the hashes in `clients`
-    std::atomic<std::uint32_t> used_rows;  // the rows from here on are free
-    std::atomic<std::uint32_t> last_slot;  // the slots behind it have never been used
-    std::atomic<std::uint64_t> cuts;       // rises after a deadline has become earlier
-    std::atomic<Time> renewed;             // lvsd sets it every second
-    std::array<Row, kRows> rows;
+    std::uint64_t seed;                                  // random, for the hashes in `clients`
+    std::atomic<std::uint32_t> used_rows;                // the rows from here on are free
+    std::atomic<std::uint32_t> last_slot;                // the slots behind it have never been used
+    std::atomic<std::uint64_t> cuts;                     // rises after a deadline has become earlier
+    std::atomic<Time> renewed;                           // lvsd sets it every second
+    std::array<std::atomic<std::uint32_t>, kRows> pids;  // 0: the row is free
     std::array<Slot, kSlots> slots;
+    std::array<std::atomic<Use>, kSlots> uses;
+    MoveTable moves;
+    BlockTable blocks;
+
+    // The two parts meet at a page boundary in these unused bytes.
+    std::array<std::byte, kLargestPage> gap;
+
+    // The counters. `counts_all` is 1 if the process takes no clients, and each of its own has a slot.
+    std::array<std::atomic<std::uint32_t>, kRows> counts_all;
+    std::array<std::atomic<std::uint64_t>, kSlots> turns;
     std::array<std::array<Cell, kSlots>, kRows> cells;
     std::array<Bucket, kBuckets> clients;
     std::array<std::array<RateEntry, 8>, kClientBuckets> rates;
     std::array<Connections, kRows> connections;
     std::array<Overload, kSlots> overloads;
-    std::array<std::atomic<Use>, kSlots> uses;
-    MoveTable moves;
     std::array<Load, kRows> loads;
-    BlockTable blocks;
     std::array<ClientTable, kRows> heaviest;
 };
 static_assert(std::atomic<Time>::is_always_lock_free);

@@ -200,10 +200,10 @@ std::optional<std::uint64_t> SlotTable::count(const std::string& service, std::u
 
 std::uint32_t SlotTable::take_row(std::uint32_t pid) {
     std::uint32_t row = 0;
-    while (row + 1 < SharedMemory::kRows && memory_.rows[row].pid != 0)
+    while (row + 1 < SharedMemory::kRows && memory_.pids[row] != 0)
         ++row;
-    memory_.rows[row].pid = pid;
-    memory_.rows[row].counts_all = 0;
+    memory_.pids[row] = pid;
+    memory_.counts_all[row] = 0;
     if (row >= memory_.used_rows) memory_.used_rows = row + 1;
     return row;
 }
@@ -211,7 +211,7 @@ std::uint32_t SlotTable::take_row(std::uint32_t pid) {
 void SlotTable::retain_rows(std::span<const std::uint32_t> pids) {
     std::uint32_t used = 0;
     for (std::uint32_t row = 0; row < SharedMemory::kRows; ++row) {
-        const std::uint32_t pid = memory_.rows[row].pid;
+        const std::uint32_t pid = memory_.pids[row];
         if (pid == 0) continue;
         if (std::ranges::count(pids, pid) != 0) {
             used = row + 1;
@@ -225,13 +225,15 @@ void SlotTable::retain_rows(std::span<const std::uint32_t> pids) {
             for (auto& bucket : memory_.connections[row].buckets)
                 std::ranges::fill(bucket, 0);
         memory_.loads[row].accepts = 0;
-        memory_.rows[row].pid = 0;
+        memory_.pids[row] = 0;
     }
     memory_.used_rows = used;
 }
 
 bool SlotTable::counts_all_of(std::uint32_t pid) const {
-    return std::ranges::any_of(memory_.rows, [pid](const auto& row) { return row.pid == pid && row.counts_all != 0; });
+    for (std::size_t row = 0; row < SharedMemory::kRows; ++row)
+        if (memory_.pids[row] == pid && memory_.counts_all[row] != 0) return true;
+    return false;
 }
 
 }  // namespace lvs::proxy

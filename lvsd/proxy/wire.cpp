@@ -30,7 +30,7 @@ struct Rules {
 }  // namespace
 
 std::uint32_t protocol_version() {
-    constexpr std::uint64_t kMeaning = 1;  // raise it only if the same bytes get another meaning
+    constexpr std::uint64_t kMeaning = 2;  // raise it only if the same bytes get another meaning
     return static_cast<std::uint32_t>(Codec<Rules>::layout<std::pair<Command, Report>>() + kMeaning);
 }
 

@@ -67,7 +67,7 @@ struct Drop {
     std::uint32_t service = 0;
     friend bool operator==(const Drop&, const Drop&) = default;
 };
-struct Share {  // the first command; carries the SharedMemory
+struct Share {  // the first command; carries the two files of the SharedMemory
     std::uint32_t row = 0;
     friend bool operator==(const Share&, const Share&) = default;
 };

@@ -36,7 +36,8 @@ void HandoffIo::give_handoff(const Handoff& handoff, const model::Config& config
         return warden_.set_handoff({});
     }
     failure_.reset();
-    if (!proxy_.listeners().empty() && proxy_.memory()) descriptors->push_back(copy_of(proxy_.memory()));
+    for (auto& file : proxy_.memory_for_handoff())
+        descriptors->push_back(std::move(file));
     warden_.set_handoff(*std::move(descriptors));
 }
 

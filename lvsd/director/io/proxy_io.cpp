@@ -23,8 +23,7 @@ ProxyIo::ProxyIo(asio::io_context& loop, const Options& options, const LateBindi
       totals_([this](const std::string& service, std::uint64_t part) { return manager_.total(service, part); }) {}
 
 void ProxyIo::adopt(std::vector<Fd> listeners, std::vector<Process> former) {
-    for (auto& listener : listeners)
-        manager_.adopt(std::move(listener));
+    manager_.adopt(std::move(listeners));
     processes_.restore(std::move(former));
     manager_.renew(processes_.former());
 }

@@ -3,9 +3,6 @@
 
 #include <fcntl.h>
 #include <netinet/in.h>
-#include <sys/mman.h>
-#include <sys/random.h>
-#include <sys/stat.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -91,15 +88,26 @@ void ProxyManager::set_workers(unsigned count) {
     worker_count_ = count != 0 ? count : std::min(usable_processors(), kMaxDefaultWorkers);
 }
 
-void ProxyManager::open_memory() {
-    Fd file(memfd_create("lvsd-proxy", MFD_CLOEXEC));
-    if (file && ftruncate(file.get(), sizeof(SharedMemory)) == 0) memory_ = map_memory(file.get());
-    if (!memory_) return callbacks_.on_worker(false, to_string(fail_errno(errno, "make shared memory").error()));
-    memory_file_ = std::move(file);
-    memory_->format = SharedMemory::kFormat;
-    if (getrandom(&memory_->seed, sizeof memory_->seed, GRND_NONBLOCK) < 0) memory_->seed = 0;
-    memory_->blocks.write(blocked_);
+void ProxyManager::use_memory(MemoryFiles files) {
+    memory_files_ = std::move(files);
+    memory_ = &memory_files_->memory();
     slots_.emplace(*memory_, monotonic_now());
+}
+
+void ProxyManager::open_memory() {
+    auto files = MemoryFiles::create();
+    if (!files) {
+        callbacks_.on_worker(false, to_string(files.error()));
+        return;
+    }
+
+    use_memory(*std::move(files));
+    memory_->blocks.write(blocked_);
+}
+
+std::vector<Fd> ProxyManager::memory_for_handoff() const {
+    if (listeners_.empty() || !memory_files_) return {};
+    return memory_files_->for_handoff();
 }
 
 void ProxyManager::start() {
@@ -125,25 +133,21 @@ void ProxyManager::start() {
     }
 }
 
-void ProxyManager::adopt(Fd descriptor) {
-    sockaddr_storage address{};
-    socklen_t size = sizeof address;
-    if (::getsockname(descriptor.get(), reinterpret_cast<sockaddr*>(&address), &size) == 0) {
-        listeners_.emplace(endpoint_of(address), std::move(descriptor));
-        return;
+void ProxyManager::adopt(std::vector<Fd> descriptors) {
+    std::vector<Fd> files;
+    for (auto& descriptor : descriptors) {
+        sockaddr_storage address{};
+        socklen_t size = sizeof address;
+        if (::getsockname(descriptor.get(), reinterpret_cast<sockaddr*>(&address), &size) == 0)
+            listeners_.emplace(endpoint_of(address), std::move(descriptor));
+        else
+            files.push_back(std::move(descriptor));
     }
-    struct stat about {};
-    if (::fstat(descriptor.get(), &about) != 0) return;
-    // The memory of another build can end earlier or later.
-    const auto bytes = static_cast<std::size_t>(about.st_size);
-    if (bytes < offsetof(SharedMemory, moves)) return;
-    if (bytes < sizeof(SharedMemory) && ftruncate(descriptor.get(), sizeof(SharedMemory)) != 0) return;
-    auto memory = map_memory(descriptor.get());
-    if (!memory || memory->format != SharedMemory::kFormat) return;
-    memory_ = std::move(memory);
-    memory_file_ = std::move(descriptor);
+
+    auto adopted = MemoryFiles::adopt(std::move(files));
+    if (!adopted) return;  // start() makes new memory
+    use_memory(*std::move(adopted));
     write_moves(*memory_, {});  // the former lvsd may have died during a move
-    slots_.emplace(*memory_, monotonic_now());
 }
 
 void ProxyManager::detach() {
@@ -270,7 +274,7 @@ void ProxyManager::set_blocked(std::vector<Prefix> networks) {
 std::vector<ClientCount> ProxyManager::read_clients() const {
     std::vector<ClientCount> out;
     for (std::size_t row = 0; memory_ && row < SharedMemory::kRows; ++row)
-        memory_->heaviest[row].read(monotonic_now(), memory_->rows[row].pid != 0, out);
+        memory_->heaviest[row].read(monotonic_now(), memory_->pids[row] != 0, out);
     return out;
 }
 
@@ -314,10 +318,8 @@ void ProxyManager::send(const SentServices::Messages& messages,
 
 void ProxyManager::send_all(unsigned number) {
     auto& worker = *workers_[number];
-    std::vector<Fd> memory;
-    memory.push_back(copy_of(memory_file_));
     const auto row = slots_->take_row(static_cast<std::uint32_t>(worker.pid().value_or(0)));
-    send_command(worker, wire::encode(wire::Share{row}), std::move(memory));
+    send_command(worker, wire::encode(wire::Share{row}), memory_files_->for_worker());
     send_logs(worker);
     if (!tickets_.secrets.empty()) send_command(worker, wire::encode(tickets_));
     send(sent_.for_new_worker(), std::span(workers_).subspan(number, 1));
@@ -394,7 +396,7 @@ bool ProxyManager::counts_all_of(const std::vector<std::uint32_t>& former) const
 }
 
 bool ProxyManager::shares_memory_with(std::uint32_t pid) const {
-    return memory_ && std::ranges::any_of(memory_->rows, [pid](const auto& row) { return row.pid == pid; });
+    return memory_ && std::ranges::any_of(memory_->pids, [pid](const auto& each) { return each == pid; });
 }
 
 void ProxyManager::on_lost(unsigned worker) {

@@ -28,7 +28,7 @@
 #include <vector>
 
 #include "lvsd/proxy/io/files.hpp"
-#include "lvsd/proxy/io/mapping.hpp"
+#include "lvsd/proxy/io/memory_files.hpp"
 #include "lvsd/proxy/io/move_sockets.hpp"
 #include "lvsd/proxy/service_updates.hpp"
 #include "lvsd/proxy/slot_table.hpp"
@@ -99,11 +99,11 @@ public:
     // The active requests of a server include those that came through a removed service.
     [[nodiscard]] StatsTable::Total total(const std::string& service, std::uint64_t part) const;
     [[nodiscard]] const std::map<Endpoint, Fd>& listeners() const { return listeners_; }
-    [[nodiscard]] const Fd& memory() const { return memory_file_; }  // it exists if a listener does
+    [[nodiscard]] std::vector<Fd> memory_for_handoff() const;  // empty without a listener
     [[nodiscard]] std::vector<pid_t> pids() const;
-    // Takes over a listening socket with its accept queue, or the memory(), from the previous lvsd. Call it before the
-    // first configure().
-    void adopt(Fd descriptor);
+    // Takes over the listening sockets with their accept queues, and memory_for_handoff() in its order, from the
+    // previous lvsd. Call it before the first configure().
+    void adopt(std::vector<Fd> descriptors);
     void detach();  // the processes take no more clients, and end when their connections have ended
     void stop();
     [[nodiscard]] const std::map<Endpoint, Error>& refused() const { return refused_; }  // it cannot listen there
@@ -113,6 +113,7 @@ private:
     void note(const std::vector<std::uint32_t>& services, Reported& out) const;
     [[nodiscard]] std::vector<std::string> recent(const Reported& reported) const;
     void open_memory();
+    void use_memory(MemoryFiles files);
     void retain_rows();
     [[nodiscard]] Result<Fd> listen_beside_own(const Endpoint& address) const;
     void start();
@@ -144,8 +145,8 @@ private:
     wire::TicketSecrets tickets_;
     std::map<std::uint32_t, StatsTable> stats_;  // by id
     StatsTable dropped_;                         // the requests of all removed services
-    Fd memory_file_;
-    Mapping memory_;
+    std::optional<MemoryFiles> memory_files_;
+    SharedMemory* memory_ = nullptr;  // that of `memory_files_`
     std::optional<SlotTable> slots_;  // exists together with `memory_`
     std::vector<std::uint32_t> former_;
     std::set<std::string> folders_, log_paths_;

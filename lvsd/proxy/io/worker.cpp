@@ -111,7 +111,7 @@ void Worker::on_second(Time now) {
     pipes_ -= std::exchange(spare_pipes_, {}).size();
     lacks_pipes_ = false;
     share_.on_second();
-    if (is_draining_ && balancer_->clients() == balancer_->tcp_clients()) memory_->rows[row_].counts_all = 1;
+    if (is_draining_ && balancer_->clients() == balancer_->tcp_clients()) memory_->counts_all[row_] = 1;
     for (auto& pool : socket_pools_)
         pool.is_requested = false;  // ask again if lvsd could not create sockets
     for (auto* listener : std::exchange(paused_, {}))

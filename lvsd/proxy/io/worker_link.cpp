@@ -100,7 +100,7 @@ void Worker::handle(wire::Drop& command) {
 }
 
 void Worker::handle(wire::Share& command) {
-    memory_ = map_memory(sockets_.at(0).get());
+    memory_ = map_memory(sockets_.at(0).get(), sockets_.at(1).get(), PROT_READ);
     LVS_ASSERT(memory_);
     row_ = command.row;
     share_ = ClientShare(*memory_, row_);

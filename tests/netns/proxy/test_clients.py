@@ -3,8 +3,10 @@
 
 import contextlib
 import http.client
+import re
 import shutil
 import socket
+from pathlib import Path
 
 import pytest
 
@@ -77,6 +79,24 @@ def test_the_heaviest_and_the_limited_clients_are_named(director):
     assert listed(director, "limited", "client service limited") == [(BAD, "site", 18), (BAD, "tcp", 1)]
     assert BAD in director.restart().lvsctl("clients").stdout.partition("Limited")[2]
     assert "there is no service none" in director.refusal("clients", "none")
+
+
+def test_no_worker_can_write_the_blocks_also_after_a_restart(director):
+    def check_workers():
+        workers = director.children("lvsd-proxy")
+        assert workers
+        for pid in workers:
+            smaps = Path(f"/proc/{pid}/smaps")
+            wait_for(lambda: "memfd:" in smaps.read_text(), 20, "the worker has the shared memory")
+            [(addresses, flags)] = re.findall(r"^(\S+) .*lvsd-proxy-control(?s:.*?)VmFlags:(.*)", smaps.read_text(), re.MULTILINE)
+
+            # The kernel sets "mw" (may write) if the descriptor was writable, and mprotect(2) needs that flag.
+            assert not {"wr", "mw"} & set(flags.split())
+            assert Path(f"/proc/{pid}/map_files/{addresses}").stat().st_mode & 0o077 == 0, "its user could open it again"
+
+    check_workers()
+    serving(director.restart())
+    check_workers()
 
 
 def test_a_block_ends_open_connections_also_in_the_workers_of_the_former_lvsd(director):

@@ -262,9 +262,9 @@ TEST(Stable, TheLayoutsOfSharedMemory) {
     expect_same("results",
                 numbers(Check::kFormat, Check::kCapacity, sizeof(Check), offsetof(Check, at), offsetof(Check, state),
                         offsetof(Check, advice), offsetof(Check, weight_percent), offsetof(Check, reason)));
-    expect_same("proxy", numbers(Memory::kFormat, offsetof(Memory, rows), offsetof(Memory, slots),
-                                 offsetof(Memory, cells), offsetof(Memory, clients), offsetof(Memory, rates),
-                                 offsetof(Memory, connections), sizeof(Memory::connections)));
+    expect_same("proxy", numbers(Memory::kFormat, offsetof(Memory, pids), offsetof(Memory, slots),
+                                 offsetof(Memory, gap), offsetof(Memory, cells), offsetof(Memory, clients),
+                                 offsetof(Memory, rates), offsetof(Memory, connections), sizeof(Memory::connections)));
 }
 
 }  // namespace
