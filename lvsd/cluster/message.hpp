@@ -114,6 +114,7 @@ struct EventRecord {
     std::uint64_t time = 0;   // by the sender's clock
     std::uint32_t quota = 0;  // a timeline::Quota
     std::string json{};       // the event, with the time by its own director's clock
+    std::string owner{};      // for the shares of the quota: "account deploy", "service web", or empty
 };
 struct WantEvents {                                  // the answer comes as soon as there is such an event
     std::map<std::uint64_t, std::uint64_t> known{};  // by run: its last sequence number

@@ -62,7 +62,7 @@ LVS_PROTO_FIELDS(cluster::ProposeChange, question, change, is_limited);
 LVS_PROTO_FIELDS(cluster::ChangeVote, question, refusal, pending);
 LVS_PROTO_FIELDS(cluster::CountConnections, question, target);
 LVS_PROTO_FIELDS(cluster::Counted, question, connections, is_draining, is_in_use, is_counting);
-LVS_PROTO_FIELDS(cluster::EventRecord, run, sequence, director, time, quota, json);
+LVS_PROTO_FIELDS(cluster::EventRecord, run, sequence, director, time, quota, json, owner);
 LVS_PROTO_FIELDS(cluster::WantEvents, known, after);
 LVS_PROTO_FIELDS(cluster::Events, records, last, run, now, held);
 LVS_PROTO_FIELDS(cluster::Index::Entry, revision, age, files);

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "lvsd/base/messages.hpp"
+#include "lvsd/state/user.hpp"
 
 namespace lvs::timeline {
 namespace {
@@ -19,6 +20,17 @@ Quota quota_of(const events::Event& event) {
     return is_frequent ? Quota::servers : Quota::directors;
 }
 
+// The consequences of a command, such as a server's new state, name no user. They count for their service, so an
+// account with `may_drain` cannot push out the events of other services with them.
+std::string owner_of(const events::Event& event) {
+    std::string owner;
+    for (const auto& [name, value] : event.details) {
+        if (name == "user") return "account " + state::account_of(value);
+        if (name == "service" && !value.empty()) owner = "service " + value;
+    }
+    return owner;
+}
+
 }  // namespace
 
 std::uint64_t microseconds_of(state::WallTime time) {
@@ -31,7 +43,12 @@ Record record_of(const events::Event& event, std::uint64_t run, const std::strin
             director,
             microseconds_of(event.time),
             static_cast<std::uint32_t>(quota_of(event)),
-            events::to_json(event)};
+            events::to_json(event),
+            owner_of(event)};
+}
+
+std::size_t bytes_of(const Record& record) {
+    return record.json.size() + record.director.size() + record.owner.size();
 }
 
 // The answer was under way for some part of the round trip. So the difference of the clocks lies in a known range.

@@ -28,7 +28,11 @@ using Record = cluster::EventRecord;
 
 // Each has its own room, so a flapping server pushes out neither a failover nor a drain.
 enum class Quota : std::uint8_t { operators, directors, servers };
-inline constexpr std::size_t kQuotaBytes = 8U << 20U;  // counts the JSON
+inline constexpr std::size_t kQuotaBytes = 8U << 20U;  // by bytes_of()
+// In a full quota, the owner with the most bytes loses its oldest event. So a flood soon pushes out only itself. If no
+// owner has more than one of this many shares, the oldest event of all goes: many quiet owners must not leave a busy one
+// without room.
+inline constexpr std::size_t kShares = 16;
 inline constexpr std::size_t kMaxRuns = 4096;
 
 struct Connected {};
@@ -49,6 +53,7 @@ struct Clocks {
     return event.level <= Level::notice;
 }
 [[nodiscard]] Record record_of(const events::Event& event, std::uint64_t run, const std::string& director);
+[[nodiscard]] std::size_t bytes_of(const Record& record);  // the size of its texts
 
 // Converts the times of the sender's present run to our clock, if its clock differs by more than a second. A slow
 // connection never counts as a wrong clock. `asked`: when our question has left.

@@ -11,6 +11,7 @@
 #include "lvsd/dbus/io/arguments.hpp"
 #include "lvsd/dbus/io/link.hpp"
 #include "lvsd/dbus/io/properties.hpp"
+#include "lvsd/state/user.hpp"
 
 namespace lvs::dbus {
 namespace {
@@ -77,7 +78,7 @@ bool is_open_to_limited(const Command& command) {
 // The caller names the person, because sudo and SSH hide that. Only root can take the place of its own account.
 std::string user_text(const Account& account, const std::string& person) {
     if (person.empty() || person == account.name) return account.name;
-    return account.credentials.user == 0 ? person : fmt::format("{} (for {})", account.name, person);
+    return account.credentials.user == 0 ? person : state::user_for_person(account.name, person);
 }
 
 std::string person_in(const std::string& claimed) {

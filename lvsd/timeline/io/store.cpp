@@ -7,21 +7,38 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <optional>
 
 namespace lvs::timeline {
 namespace {
 
-// `filled`: the bytes that its quota has ever got, with this event.
+// `quotas` and `owners` have the sums of the events' bytes. The triggers maintain them.
 constexpr const char* kSchema = R"(
     PRAGMA journal_mode = TRUNCATE;
     PRAGMA temp_store = MEMORY;
     PRAGMA cache_size = -256;
     BEGIN;
     CREATE TABLE IF NOT EXISTS events (id INTEGER PRIMARY KEY, run INTEGER, sequence INTEGER, director TEXT,
-                                       time INTEGER, quota INTEGER, filled INTEGER, json TEXT);
+                                       time INTEGER, quota INTEGER, owner TEXT, bytes INTEGER, json TEXT);
     CREATE INDEX IF NOT EXISTS by_time ON events (time);
-    CREATE INDEX IF NOT EXISTS by_quota ON events (quota, filled);
+    CREATE INDEX IF NOT EXISTS by_quota ON events (quota);
+    CREATE INDEX IF NOT EXISTS by_owner ON events (quota, owner);
     CREATE TABLE IF NOT EXISTS runs (run INTEGER PRIMARY KEY, sequence INTEGER, last_id INTEGER);
+
+    CREATE TABLE IF NOT EXISTS quotas (quota INTEGER PRIMARY KEY, bytes INTEGER);
+    CREATE TABLE IF NOT EXISTS owners (quota INTEGER, owner TEXT, bytes INTEGER, PRIMARY KEY (quota, owner));
+    CREATE INDEX IF NOT EXISTS by_bytes ON owners (quota, bytes);
+    CREATE TRIGGER IF NOT EXISTS added AFTER INSERT ON events BEGIN
+        INSERT INTO quotas VALUES (new.quota, new.bytes)
+            ON CONFLICT (quota) DO UPDATE SET bytes = bytes + new.bytes;
+        INSERT INTO owners VALUES (new.quota, new.owner, new.bytes)
+            ON CONFLICT (quota, owner) DO UPDATE SET bytes = bytes + new.bytes;
+    END;
+    CREATE TRIGGER IF NOT EXISTS removed AFTER DELETE ON events BEGIN
+        UPDATE quotas SET bytes = bytes - old.bytes WHERE quota = old.quota;
+        UPDATE owners SET bytes = bytes - old.bytes WHERE quota = old.quota AND owner = old.owner;
+        DELETE FROM owners WHERE quota = old.quota AND owner = old.owner AND bytes = 0;
+    END;
     COMMIT;)";
 
 std::uint64_t number_at(sqlite3_stmt* row, int column) {
@@ -104,12 +121,39 @@ void Store::insert(const Record& record) {
         {record.run, record.sequence, last_id_ + 1});
     if (error_ != SQLITE_OK || sqlite3_changes(database_.get()) == 0) return;
     const auto quota = std::min<std::uint64_t>(record.quota, static_cast<std::uint64_t>(Quota::servers));
-    run("INSERT INTO events SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7 + ifnull((SELECT max(filled) FROM events WHERE quota = "
-        "?6), 0), ?8",
-        {++last_id_, record.run, record.sequence, record.director, record.time, quota,
-         record.json.size() + record.director.size(), record.json});
-    run("DELETE FROM events WHERE quota = ?1 AND filled <= (SELECT max(filled) FROM events WHERE quota = ?1) - ?2",
-        {quota, quota_bytes_});
+    run("INSERT INTO events VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)",
+        {++last_id_, record.run, record.sequence, record.director, record.time, quota, record.owner, bytes_of(record),
+         record.json});
+
+    while (used_bytes(quota) > quota_bytes_) {
+        const bool has_evicted = evict_one(quota);
+        if (!has_evicted) break;
+    }
+}
+
+std::uint64_t Store::used_bytes(std::uint64_t quota) {
+    std::uint64_t bytes = 0;
+    run("SELECT bytes FROM quotas WHERE quota = ?1", {quota}, [&bytes](sqlite3_stmt* row) {
+        bytes = number_at(row, 0);
+        return true;
+    });
+    return bytes;
+}
+
+bool Store::evict_one(std::uint64_t quota) {
+    std::optional<std::string> largest;
+    run("SELECT owner FROM owners WHERE quota = ?1 AND bytes > ?2 ORDER BY bytes DESC LIMIT 1",
+        {quota, quota_bytes_ / kShares}, [&largest](sqlite3_stmt* row) {
+            largest = text_at(row, 0);
+            return true;
+        });
+
+    if (largest)
+        run("DELETE FROM events WHERE id = (SELECT min(id) FROM events WHERE quota = ?1 AND owner = ?2)",
+            {quota, *largest});
+    else
+        run("DELETE FROM events WHERE id = (SELECT min(id) FROM events WHERE quota = ?1)", {quota});
+    return error_ == SQLITE_OK && sqlite3_changes(database_.get()) != 0;
 }
 
 Result<void> Store::add(const std::vector<Record>& records) {
@@ -136,10 +180,11 @@ Result<Store::Known> Store::known() {
 }
 
 Result<void> Store::select(const std::string& rest, std::initializer_list<Value> values, const Visit& visit) {
-    run("SELECT id, run, sequence, director, time, quota, json FROM events WHERE " + rest, values,
+    run("SELECT id, run, sequence, director, time, quota, json, owner FROM events WHERE " + rest, values,
         [&visit](sqlite3_stmt* row) {
-            return visit(number_at(row, 0), {number_at(row, 1), number_at(row, 2), text_at(row, 3), number_at(row, 4),
-                                             static_cast<std::uint32_t>(number_at(row, 5)), text_at(row, 6)});
+            return visit(number_at(row, 0),
+                         {number_at(row, 1), number_at(row, 2), text_at(row, 3), number_at(row, 4),
+                          static_cast<std::uint32_t>(number_at(row, 5)), text_at(row, 6), text_at(row, 7)});
         });
     return finish();
 }
@@ -158,7 +203,7 @@ Result<void> Store::visit_span(const events::Query& query, const Visit& visit) {
 
 // The SQLite of RHEL 9 lacks the operators for JSON. Inside a string of JSON, the quotes would be escaped.
 Result<void> Store::visit_alerts(const std::string& director, const Visit& visit) {
-    return select(R"(quota = ?1 AND director = ?2 AND instr(json, '"event":"alert"') ORDER BY filled)",
+    return select(R"(quota = ?1 AND director = ?2 AND instr(json, '"event":"alert"') ORDER BY id)",
                   {static_cast<std::uint64_t>(Quota::directors), director}, visit);
 }
 

@@ -29,7 +29,7 @@ public:
     // For another program than lvsd, which only reads. It neither creates nor renames the file.
     explicit Store(std::string path) : path_(std::move(path)), is_owner_(false) {}
 
-    // Adds all or none. Skips the known ones, and removes the first arrivals of a quota that is full.
+    // Adds all or none. Skips the known ones, and makes room in a full quota as kShares says.
     [[nodiscard]] Result<void> add(const std::vector<Record>& records);
     [[nodiscard]] Result<Known> known();
     [[nodiscard]] Result<void> visit_after(std::uint64_t id, const Visit& visit);           // in the order of arrival
@@ -51,6 +51,8 @@ private:
     [[nodiscard]] Result<void> finish();
     [[nodiscard]] Result<void> select(const std::string& rest, std::initializer_list<Value> values, const Visit& visit);
     void insert(const Record& record);
+    [[nodiscard]] std::uint64_t used_bytes(std::uint64_t quota);
+    [[nodiscard]] bool evict_one(std::uint64_t quota);  // returns whether it has removed an event
 
     std::string path_;
     std::size_t quota_bytes_ = 0;

@@ -61,7 +61,7 @@ void Timeline::receive(Clocks now, Letter letter) {
     auto* answer = std::get_if<cluster::Events>(&letter.content);
     if (answer == nullptr || !peer.asked) return;
     std::erase_if(answer->records, [this](const Record& each) {
-        return each.run == run_ || each.json.size() + each.director.size() > kLetterBytes || event_in(each).empty();
+        return each.run == run_ || bytes_of(each) > kLetterBytes || event_in(each).empty();
     });
     correct_times(*answer, *std::exchange(peer.asked, std::nullopt), now);
     if (peer.question)  // it needs no echo

@@ -91,6 +91,27 @@ def test_root_reads_the_timeline_after_a_crash_in_a_transaction(nodes, tmp_path)
     assert "not a database" in alone.refusal("events", "--state-dir", tmp_path) and (tmp_path / "events.db").exists()
 
 
+@pytest.mark.full
+def test_a_flood_of_one_account_pushes_out_no_other_on_any_member(nodes):
+    services = "".join(f'virtual_service.s{port} = {{ address = "127.0.0.1:{port}", forward = "proxy", may_drain = ["nobody"], '
+                       'servers = ["127.0.0.2:1", "127.0.0.3:1"] }\n' for port in range(100, 150))
+    first, second = make_members(nodes, ROUTER + services + SITE)
+    mark(first, "before")
+
+    def reasons(member):
+        return {each["reason"].rstrip("\a") for each in events(member, "--event", "override-changed")}
+
+    # JSON has six bytes for each bell, so these commands make more than 8 MiB of events.
+    for number in range(30):
+        first.node.run(["setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups", "env", f"SUDO_USER=person{number}",
+                        "lvsctl", "--socket", first.socket, "drain", "127.0.0.2:1", "--reason", str(number) + "\a" * 990])
+
+    for member in (first, second):
+        wait_for(lambda: reasons(member) & {"0", "29"} == {"29"}, 60, "the end of the flood has pushed out its beginning")
+        assert marks(member) == [("d1", "before")]
+        assert "\a" not in member.log()
+
+
 def test_a_damaged_or_locked_file_stops_nothing(nodes):
     alone = Member(nodes[0], SITE)
     alone.state.mkdir()

@@ -8,6 +8,7 @@
 
 #include "lvsd/base/messages.hpp"
 #include "lvsd/ctl/events/timeline.hpp"
+#include "lvsd/state/user.hpp"
 #include "lvsd/timeline/io/timeline.hpp"
 
 namespace lvs::timeline {
@@ -37,6 +38,70 @@ TEST(Timeline, AFlappingServerFillsNoDiskAndPushesOutNoCommand) {
     EXPECT_LT(std::filesystem::file_size(path), 3 * kRoom);
     std::filesystem::remove(path);
     std::filesystem::remove(path + "-journal");
+}
+
+// Two members with little room. The second gets each event from the store of the first.
+class FullTimeline : public testing::Test {
+protected:
+    static constexpr std::size_t kRoom = 50'000;
+
+    void add(const EventId& id, const std::string& message, const events::Details& details) {
+        auto event = events::daemon_event(id, Level::notice, message, details);
+        event.sequence = ++sequence_;
+        ASSERT_TRUE(first_.add({record_of(event, 1, "d1")}));
+
+        const auto pass_on = [this](std::uint64_t, const Record& record) { return second_.add({record}).has_value(); };
+        ASSERT_TRUE(first_.visit_after(sequence_ - 1, pass_on));
+    }
+
+    void expect_on_both(const std::string& message, int times) {
+        for (auto* store : {&first_, &second_}) {
+            int found = 0;
+            ASSERT_TRUE(store->visit_after(0, [&](std::uint64_t, const Record& record) {
+                if (record.json.contains('"' + message + '"')) ++found;
+                return true;
+            }));
+            EXPECT_EQ(found, times) << message;
+        }
+    }
+
+private:
+    Store first_{":memory:", kRoom};
+    Store second_{":memory:", kRoom};
+    std::uint64_t sequence_ = 0;
+};
+
+TEST_F(FullTimeline, AnAccountPushesOutOnlyItsOwnCommandsAndTheirConsequences) {
+    const auto drain = [this](const std::string& message, const std::string& service, const std::string& user) {
+        add(ev::override_changed, message, {{"service", service}, {"user", user}});
+        for (const auto* consequence : {&ev::server_state, &ev::alert, &ev::override_changed})
+            add(*consequence, message, {{"service", service}});
+    };
+    constexpr int kEventsOfDrain = 4;
+
+    for (int i = 0; i < 20; ++i)
+        drain("by alice", "db", "alice");
+    add(ev::override_changed, "in the same service", {{"service", "web"}, {"user", "bob"}});
+    add(ev::vrrp_state, "a failover", {});
+    for (int i = 0; i < 500; ++i)
+        drain("flood " + std::to_string(i), "web", state::user_for_person("deploy", std::to_string(i) + " (for alice"));
+
+    expect_on_both("by alice", 20 * kEventsOfDrain);
+    expect_on_both("in the same service", 1);
+    expect_on_both("a failover", 1);
+    expect_on_both("flood 0", 0);
+    expect_on_both("flood 499", kEventsOfDrain);
+}
+
+TEST_F(FullTimeline, OldEventsOfManyServicesLeaveRoomForAnIncident) {
+    for (int i = 0; i < 500; ++i)
+        add(ev::server_state, "old " + std::to_string(i), {{"service", std::to_string(i)}});
+    for (int i = 0; i < 10; ++i)
+        add(ev::server_state, "incident", {{"service", "web"}});
+
+    expect_on_both("old 0", 0);
+    expect_on_both("old 499", 1);
+    expect_on_both("incident", 10);
 }
 
 TEST(Timeline, FindsTheOpenAlertsAmongOtherEvents) {
