@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdio>
+#include <vector>
 
 namespace lvs {
 
@@ -27,8 +28,33 @@ std::string_view to_string(Level level) {
 
 namespace {
 
+// In UTF-8, the control characters U+0080 to U+009F have two bytes.
+bool starts_with_c1_control(std::string_view text) {
+    const auto pair = text.substr(0, 2);
+    return pair >= "\xC2\x80" && pair <= "\xC2\x9F";
+}
+
+// Texts of users, scripts and servers must neither forge a line nor command the terminal of its reader.
+std::string without_controls(std::string_view text) {
+    std::string clean;
+    for (std::size_t i = 0; i < text.size(); ++i) {
+        const auto byte = static_cast<unsigned char>(text[i]);
+        if (byte == '\n' || byte == '\t') {
+            clean += ' ';
+        } else if (byte < 0x20 || byte == 0x7F) {
+            clean += '?';
+        } else if (starts_with_c1_control(text.substr(i))) {
+            clean += '?';
+            ++i;
+        } else {
+            clean += text[i];
+        }
+    }
+    return clean;
+}
+
 bool needs_quotes(std::string_view value) {
-    return value.empty() || value.find_first_of(" \"=\n\t") != std::string_view::npos;
+    return value.empty() || value.find_first_of(" \"=") != std::string_view::npos;
 }
 
 void append_value(std::string& out, std::string_view value) {
@@ -39,7 +65,7 @@ void append_value(std::string& out, std::string_view value) {
     out += '"';
     for (const char c : value) {
         if (c == '"' || c == '\\') out += '\\';
-        out += c == '\n' || c == '\t' ? ' ' : c;
+        out += c;
     }
     out += '"';
 }
@@ -76,7 +102,11 @@ void log(Level level, const EventId& id, std::string_view message, std::initiali
 
 void log(Level level, const EventId& id, std::string_view message, std::span<const Field> fields) {
     if (level > the_level.load(std::memory_order_relaxed)) return;
-    the_sink.load()(level, id, message, fields);
+
+    std::vector<Field> clean_fields;
+    for (const auto& field : fields)
+        clean_fields.emplace_back(field.key, without_controls(field.value));
+    the_sink.load()(level, id, without_controls(message), clean_fields);
 }
 
 std::string sentence(std::string_view message, std::span<const Field> fields) {

@@ -8,9 +8,24 @@ namespace lvs {
 namespace {
 
 TEST(Log, QuotesOnlyWhatNeedsIt) {
-    const Field fields[] = {{"router", "web"}, {"reason", "no advert in 3.6s"}, {"count", 3}, {"text", "a\"b\n"}};
+    const Field fields[] = {{"router", "web"}, {"reason", "no advert in 3.6s"}, {"count", 3}, {"text", "a\"b "}};
     EXPECT_EQ(format_line(Level::notice, ev::vrrp_state, "master", fields),
               "notice  vrrp-state: master router=web reason=\"no advert in 3.6s\" count=3 text=\"a\\\"b \"");
+}
+
+TEST(Log, NoControlCharacterReachesIt) {
+    const auto expect_logged_as = [](const std::string& text, const std::string& shown) {
+        testing::internal::CaptureStderr();
+        log(Level::error, ev::start, text, {{"reason", "a " + text}});
+        EXPECT_EQ(testing::internal::GetCapturedStderr(), fmt::format("error   start: {0} reason=\"a {0}\"\n", shown));
+    };
+
+    for (char code = 0; code < 0x20; ++code) {
+        expect_logged_as({code}, code == '\n' || code == '\t' ? " " : "?");
+        expect_logged_as({'\xC2', static_cast<char>(0x80 + code)}, "?");
+    }
+    expect_logged_as("\x7F", "?");
+    expect_logged_as("\u00A7 \u00DF \u20AC", "\u00A7 \u00DF \u20AC");
 }
 
 TEST(Log, ASentenceSaysEverythingOnce) {
