@@ -16,7 +16,7 @@ lvs_library(lvs_checkers health.cpp schedule.cpp reason.cpp probe.cpp kinds.cpp 
 target_link_libraries(lvs_checkers PUBLIC lvs_model lvs_regex lvs_runner PRIVATE Boost::json OpenSSL::SSL
     PkgConfig::NGHTTP2 resolv)
 
-lvs_library(lvs_checkers_io io/run.cpp io/voted_run.cpp io/driver.cpp io/worker.cpp)
+lvs_library(lvs_checkers_io io/closer.cpp io/run.cpp io/voted_run.cpp io/driver.cpp io/worker.cpp)
 target_link_libraries(lvs_checkers_io PUBLIC lvs_checkers lvs_sandbox)
 
 lvs_library(lvs_checkers_client io/client.cpp io/privileged_socket.cpp)

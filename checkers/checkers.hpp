@@ -124,6 +124,13 @@ struct Progress {
     Duration timeout{};
 };
 
+// The last bytes of a TCP connection. io/closer.hpp sends them after the verdict.
+struct Goodbye {
+    std::string request{};       // The protocol's last message, such as QUIT. It may be empty.
+    bool server_closes = false;  // By the protocol, the server now closes the connection.
+    std::string close_notify{};  // With TLS, the alert that precedes the FIN.
+};
+
 class Probe {
 public:
     Probe() = default;
@@ -140,6 +147,10 @@ public:
     virtual Verdict on_deadline(const Progress& progress);
     virtual Verdict on_command(const runner::CommandEnd& end);  // Transport::command
     virtual Verdict on_file(const runner::WatchedFile& file);   // Transport::file; ignores rise and fall
+
+    // Returns the goodbye that the protocol allows at this point. It is the last call into a connected probe, and comes
+    // however the run ends: with any verdict, or without one.
+    virtual Goodbye goodbye() { return {}; }
 };
 
 // The transport of a run. With icmp, the probe exchanges whole ICMP messages with the target, starting at the type
@@ -165,8 +176,8 @@ public:
     Plan& operator=(const Plan&) = delete;
     virtual ~Plan() = default;
     [[nodiscard]] virtual Transport transport() const { return Transport::tcp; }
-    // How a TCP connection ends. A reset leaves no port in TIME_WAIT. Servers that log it as an error need a FIN.
-    [[nodiscard]] virtual bool closes_by_reset() const { return true; }
+    // True if a TCP connection ends with a reset, and not in order. `has_header`: it begins with a PROXY header.
+    [[nodiscard]] virtual bool closes_by_reset(bool /*has_header*/) const { return false; }
     // For Transport::command and Transport::file.
     [[nodiscard]] virtual runner::Command command(const Endpoint& target) const;  // the caller sets the timeout
     [[nodiscard]] virtual std::string file() const { return ""; }

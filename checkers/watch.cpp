@@ -26,7 +26,6 @@ struct IdleProbe final : Probe {
 };
 
 struct IdlePlan final : Plan {
-    [[nodiscard]] bool closes_by_reset() const override { return false; }
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& /*target*/, std::uint64_t /*seed*/) const override {
         return std::make_unique<IdleProbe>();
     }

@@ -70,6 +70,8 @@ public:
         return Verdict::bad(fmt::format("connection closed after {} bytes, response incomplete", received_));
     }
 
+    Goodbye goodbye() override { return exchange_.goodbye(); }
+
 private:
     [[nodiscard]] std::string asked_for() const {
         return plan_.service.empty() ? "the server" : "service " + excerpt(plan_.service);

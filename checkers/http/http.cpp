@@ -140,6 +140,8 @@ public:
         return has_role_status() ? on_eof(progress) : Probe::on_deadline(progress);
     }
 
+    Goodbye goodbye() override { return exchange_->goodbye(); }
+
 private:
     // The status is enough for a verdict on the role, if the rest of the body does not come.
     [[nodiscard]] bool has_role_status() const {

@@ -22,6 +22,8 @@ public:
     [[nodiscard]] std::string take_output() override { return std::exchange(request_, {}); }
     bool feed(std::span<const std::uint8_t> bytes) override;
     bool finish() override;
+    // The request has asked the server to close the connection after its response.
+    [[nodiscard]] Goodbye goodbye() override { return {.server_closes = has_header()}; }
     [[nodiscard]] bool has_header() const override { return has_header_; }
     [[nodiscard]] bool is_complete() const override;
     [[nodiscard]] unsigned status() const override { return status_; }

@@ -152,6 +152,12 @@ std::string Http2Exchange::take_output() {
     return std::exchange(output_, {});
 }
 
+// RFC 9113 6.8 asks for GOAWAY before the end of a connection.
+Goodbye Http2Exchange::goodbye() {
+    nghttp2_session_terminate_session(session_, NGHTTP2_NO_ERROR);
+    return {.request = take_output()};
+}
+
 void Http2Exchange::collect_output() {
     for (;;) {
         const std::uint8_t* bytes = nullptr;

@@ -20,6 +20,7 @@ public:
     [[nodiscard]] std::string take_output() override;
     bool feed(std::span<const std::uint8_t> bytes) override;
     bool finish() override { return complete_; }
+    [[nodiscard]] Goodbye goodbye() override;
     [[nodiscard]] bool has_header() const override { return has_header_; }
     [[nodiscard]] bool is_complete() const override { return complete_ || body_.size() == kMaxBody; }
     [[nodiscard]] unsigned status() const override { return status_; }

@@ -14,6 +14,8 @@
 #include <utility>
 #include <vector>
 
+#include "checkers/checkers.hpp"
+
 namespace lvs::checkers {
 
 using HeaderFields = std::vector<std::pair<std::string, std::string>>;
@@ -42,6 +44,8 @@ public:
     virtual bool feed(std::span<const std::uint8_t> bytes) = 0;
     // Call it when the server has closed the connection. Returns false if the answer is incomplete.
     virtual bool finish() = 0;
+    // Ends the exchange, for Probe::goodbye().
+    [[nodiscard]] virtual Goodbye goodbye() = 0;
 
     [[nodiscard]] virtual bool has_header() const = 0;
     [[nodiscard]] virtual bool is_complete() const = 0;  // also true when the body has reached kMaxBody

@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "checkers/io/closer.hpp"
 #include "checkers/io/privileged_socket.hpp"
 #include "checkers/known_results.hpp"
 #include "lvsd/runtime/clock.hpp"
@@ -37,16 +38,19 @@ std::uint16_t errno_of(const Error& error) {
     return static_cast<std::uint16_t>(value > 0 && value < 4096 ? value : EIO);
 }
 
+// A worker that is no longer needed ends its connections in order. When lvsd exits, only prompt servers can reply.
 Supervisor::Program program_of(const WorkerClient::Options& options) {
-    return {.path = options.program, .arguments = {"--user", options.user}, .silence = options.silence};
+    return {.path = options.program,
+            .arguments = {"--user", options.user},
+            .silence = options.silence,
+            .grace = Closer::kReplyTime + std::chrono::milliseconds(100),
+            .linger = Closer::kLingerTime + std::chrono::seconds(1)};
 }
 
-// It gets a moment to log out, because servers warn of a connection that just ends.
 Supervisor::Program sql_program_of(const WorkerClient::Options& options) {
     auto program = program_of(options);
     program.name = "lvsd-dbchecker";
     program.path = program.path.substr(0, program.path.rfind('/') + 1) + program.name;
-    program.grace = std::chrono::milliseconds(100);
     return program;
 }
 

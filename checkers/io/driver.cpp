@@ -3,6 +3,7 @@
 
 #include <sys/epoll.h>
 #include <sys/random.h>
+#include <sys/resource.h>
 
 #include <algorithm>
 #include <array>
@@ -18,6 +19,7 @@ namespace lvs::checkers {
 namespace {
 
 constexpr std::uint64_t kWatchedTag = ~std::uint64_t{0};
+constexpr std::uint64_t kCloserTag = kWatchedTag - 1;
 constexpr int kStartsPerPoll = 64;  // then poll() reads answers again
 
 // First runs are this far apart, so that a big configuration does not start as one burst.
@@ -153,6 +155,15 @@ Result<void> Driver::open() {
     epoll_ = Fd(epoll_create1(EPOLL_CLOEXEC));
     if (!epoll_) return fail_errno(errno, "checks: epoll_create1");
     if (getrandom(&secret_, sizeof secret_, 0) != sizeof secret_) return fail_errno(errno, "checks: getrandom");
+
+    // Servers that never close must leave enough descriptors for the runs.
+    rlimit files{};
+    if (getrlimit(RLIMIT_NOFILE, &files) != 0) return fail_errno(errno, "checks: getrlimit");
+    if (auto opened = closer_->open(files.rlim_cur / 4); !opened) return opened;
+
+    epoll_event event{.events = EPOLLIN, .data = {.u64 = kCloserTag}};
+    if (epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, closer_->descriptor(), &event) != 0)
+        return fail_errno(errno, "checks: epoll_ctl");
     return {};
 }
 
@@ -193,7 +204,7 @@ Result<void> Driver::put(const CheckSpec& spec, Time now) {
     checks_[slot] = std::make_unique<Check>(spec, *std::move(plan));
     ++configured_;
     auto& check = *checks_[slot];
-    if (make_source_) check.source = make_source_(spec, check.plan);
+    if (make_source_) check.source = make_source_(spec, check.plan, closer_);
     check.due = first_start(check, now);
     timers_.set(slot, check.due);
     return {};
@@ -211,6 +222,12 @@ void Driver::drop(CheckId id) {
     timers_.clear(static_cast<std::uint32_t>(id));
     checks_[static_cast<std::uint32_t>(id)].reset();
     --configured_;
+}
+
+void Driver::stop() {
+    for (std::uint32_t slot = 0; slot < slots(); ++slot)
+        drop(CheckId{slot});
+    closer_->finish();
 }
 
 void Driver::run_now(CheckId id, Time now) {
@@ -276,9 +293,9 @@ void Driver::begin(Check& check, Time now) {
     if (check.source)
         check.run = check.source->start();
     else if (!check.plan->voters().empty())
-        check.run = make_voted_run(check.plan, seed);
+        check.run = make_voted_run(check.plan, seed, *closer_);
     else
-        check.run = std::make_unique<SocketRun>(check.plan, check.target, seed);
+        check.run = std::make_unique<SocketRun>(check.plan, check.target, seed, *closer_);
     ++running_;
 }
 
@@ -340,7 +357,7 @@ void Driver::carry_out(Check& check, Watch::Action action, Time now) {
     if (action != Watch::Action::connect) return;
     auto& idle = *check.idle;
     idle.run_number = ++run_number_;
-    idle.connection = std::make_unique<SocketRun>(idle_plan(), check.target, 0);
+    idle.connection = std::make_unique<SocketRun>(idle_plan(), check.target, 0, *closer_);
     if (const auto verdict = idle.connection->open(check.target, check.binding.get(), {}))
         return end_idle(check, *verdict, now);
     if (!add_to_epoll(epoll_, *idle.connection, check.id, idle.run_number))
@@ -378,7 +395,8 @@ void Driver::change_watch(int fd, std::uint32_t events) const {
 }
 
 void Driver::poll(Time until) {
-    const auto next = std::min(until, timers_.next().value_or(until));
+    const auto closer_due = closer_->deadline().value_or(Time::max());
+    const auto next = std::min({until, closer_due, timers_.next().value_or(until)});
     const auto longest = running_ != 0 ? kPollInterval : std::chrono::minutes(1);
     // Whole milliseconds, rounded up: starts that are close together share a wakeup.
     const auto wait = std::chrono::ceil<std::chrono::milliseconds>(
@@ -389,6 +407,7 @@ void Driver::poll(Time until) {
     record_poll(monotonic_now());
     for (int i = 0; i < count; ++i)
         on_event(events.at(static_cast<std::size_t>(i)).data.u64, events.at(static_cast<std::size_t>(i)).events);
+    if (closer_due <= polled_) closer_->advance(polled_);
     for (int i = 0; i < kStartsPerPoll; ++i) {
         const auto now = monotonic_now();
         const auto slot = timers_.pop(now);
@@ -420,7 +439,11 @@ void Driver::on_event(std::uint64_t tag, std::uint32_t events) {
         on_watched_(events);
         return;
     }
-    // An event of a run that ended earlier in the same round is stale.
+    if (tag == kCloserTag) {
+        closer_->advance(polled_);
+        return;
+    }
+    // An event of a run that has ended is stale.
     auto* check = find(CheckId{static_cast<std::uint32_t>(tag) & kSlotMask});
     if (check && check->idle && check->idle->connection && check->idle->run_number == tag >> 32U) {
         if (const auto verdict = check->idle->connection->on_event(0, events))

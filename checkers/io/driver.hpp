@@ -3,8 +3,9 @@
 // lvs_checkers_io: runs checks against the network, tens of thousands on one core.
 //
 //   Driver    the checks, one timer each (next start while idle, deadline while running), one epoll set. Plain
-//             epoll rather than Asio: a TCP run costs socket, setsockopt, connect, epoll_ctl and close, and
-//             nothing else.
+//             epoll rather than Asio: a run that only connects costs socket, setsockopt, connect, epoll_ctl and
+//             close, and nothing else.
+//   Closer    (closer.hpp) ends the connections in order
 //   Worker    (worker.hpp) the driver's link with the daemon
 //
 // A run has one absolute deadline, set when it starts. The deadline moves only if this process could not poll its
@@ -69,6 +70,8 @@ public:
 
     // Waits for the next events and timers, at most until `until`, and handles them.
     void poll(Time until);
+    // Drops all checks, and waits until their connections have ended: at most Closer::kLingerTime.
+    void stop();
 
     [[nodiscard]] bool has(CheckId id) const { return find(id) != nullptr; }
     [[nodiscard]] std::uint32_t slots() const { return static_cast<std::uint32_t>(checks_.size()); }
@@ -104,6 +107,7 @@ private:
     MakeRunSource make_source_;
     std::function<void(std::uint32_t)> on_watched_;
     Fd epoll_;
+    std::shared_ptr<Closer> closer_ = std::make_shared<Closer>();
     std::vector<std::unique_ptr<Check>> checks_;  // by id
     TimerQueue<Time> timers_;                     // by id
     std::map<wire::Bytes, std::weak_ptr<const Plan>> plans_;

@@ -66,7 +66,16 @@ std::string header_of(model::ProxyProtocol version, int fd, const Endpoint& targ
     return proxy_header_v1(endpoint_of(own), target);
 }
 
+SocketRun::~SocketRun() {
+    if (!ends_in_order_) return;
+
+    auto goodbye = connected_ ? probe_->goodbye() : Goodbye{};
+    goodbye.request.insert(0, unsent_);
+    closer_.close(std::move(fd_), std::move(goodbye));
+}
+
 std::optional<Verdict> SocketRun::failed(int error_number) {
+    ends_in_order_ = false;  // The error has ended the connection.
     auto verdict = probe_->on_error(error_number, progress());
     if (error_number == ECONNRESET) return verdict;  // the server had accepted the connection
     return with_condition(std::move(verdict), ServerCondition::unfit);
@@ -91,15 +100,17 @@ std::optional<Verdict> SocketRun::open(const Endpoint& target, const Binding* bi
     fd_ = made ? std::move(made)
                : Fd(socket(target.address.is_v4() ? AF_INET : AF_INET6, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     if (!fd_) return failed(errno);
-    const linger abort_on_close{.l_onoff = 1, .l_linger = 0};
-    if (type == SOCK_STREAM && plan_->closes_by_reset()) set_option(fd(), SOL_SOCKET, SO_LINGER, abort_on_close);
     if (transport == Transport::udp && !enable_error_queue(fd(), target.address.family())) return failed(errno);
     if (binding && binding->source && !bind_source(fd(), *binding->source))
         return Verdict::skipped("not checked: cannot bind to the source: " + std::generic_category().message(errno));
     const bool is_icmp = transport == Transport::icmp;
     const auto address = socket_address({target.address, is_icmp ? std::uint16_t{0} : target.port});
     if (connect(fd(), address.get(), address.size) != 0 && errno != EINPROGRESS) return failed(errno);
-    if (binding && transport == Transport::tcp) unsent_ = header_of(binding->header, fd(), target);
+    if (transport == Transport::tcp) {
+        if (binding) unsent_ = header_of(binding->header, fd(), target);
+        ends_in_order_ = !plan_->closes_by_reset(!unsent_.empty());
+        if (!ends_in_order_) set_option(fd(), SOL_SOCKET, SO_LINGER, linger{.l_onoff = 1, .l_linger = 0});
+    }
     has_ip_header_ = is_icmp && target.address.is_v4();
     if (is_icmp && !open_icmp_ears(fd(), target.address.family())) return failed(errno);
     return std::nullopt;
@@ -134,13 +145,13 @@ std::optional<Verdict> SocketRun::finish_connecting() {
     return verdict;
 }
 
+// A step can have both output and a verdict, as at the end of a TLS handshake.
 std::optional<Verdict> SocketRun::take(Step step) {
-    if (step.verdict) return std::move(step.verdict);
     if (!step.output.empty()) {
         unsent_.append(step.output);
         flush();
     }
-    return std::nullopt;
+    return std::move(step.verdict);
 }
 
 // Ignores write errors: the server may have sent an answer before it closed, and read_all() still reads it.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // One run of a check: a socket and its probe. The driver owns the Run, passes epoll events to it, and destroys it after
-// the verdict. This closes the socket with a reset or a FIN, as the plan says.
+// the verdict. However a run ends, its destructor passes a TCP connection to the Closer.
 #pragma once
 
 #include <functional>
@@ -10,6 +10,7 @@
 #include <string>
 
 #include "checkers/checkers.hpp"
+#include "checkers/io/closer.hpp"
 #include "lvsd/runtime/fd.hpp"
 
 namespace lvs::checkers {
@@ -50,15 +51,17 @@ public:
     // Between two runs: a connection whose end makes the check run at once, or -1.
     [[nodiscard]] virtual int watched_socket() const = 0;
 };
-using MakeRunSource = std::function<std::unique_ptr<RunSource>(const CheckSpec&, PlanPtr)>;
+using MakeRunSource = std::function<std::unique_ptr<RunSource>(const CheckSpec&, PlanPtr, std::shared_ptr<Closer>)>;
 
 // A run of a plan with voters: one SocketRun for the target, and one for each voter.
-[[nodiscard]] std::unique_ptr<Run> make_voted_run(PlanPtr plan, std::uint64_t seed);
+[[nodiscard]] std::unique_ptr<Run> make_voted_run(PlanPtr plan, std::uint64_t seed, Closer& closer);
 
 class SocketRun final : public Run {
 public:
-    SocketRun(PlanPtr plan, const Endpoint& target, std::uint64_t seed)
-        : plan_(std::move(plan)), probe_(plan_->start(target, seed)) {}
+    // The closer outlives the run.
+    SocketRun(PlanPtr plan, const Endpoint& target, std::uint64_t seed, Closer& closer)
+        : plan_(std::move(plan)), probe_(plan_->start(target, seed)), closer_(closer) {}
+    ~SocketRun() override;
 
     [[nodiscard]] std::optional<Verdict> open(const Endpoint& target, const Binding* binding, Fd made) override;
     [[nodiscard]] int descriptor(std::uint8_t /*part*/) const override { return fd(); }
@@ -78,7 +81,9 @@ private:
 
     PlanPtr plan_;
     std::unique_ptr<Probe> probe_;
+    Closer& closer_;
     Fd fd_;
+    bool ends_in_order_ = false;  // The socket has a TCP connection for the Closer.
     bool has_ip_header_ = false;  // raw IPv4 sockets deliver the IP header
     std::string unsent_;
     std::uint64_t received_ = 0;

@@ -9,7 +9,7 @@ namespace {
 // Part 0 asks the target. The others ask the voters.
 class VotedRun final : public Run {
 public:
-    VotedRun(PlanPtr plan, std::uint64_t seed) : plan_(std::move(plan)), seed_(seed) {}
+    VotedRun(PlanPtr plan, std::uint64_t seed, Closer& closer) : plan_(std::move(plan)), seed_(seed), closer_(closer) {}
 
     std::optional<Verdict> open(const Endpoint& target, const Binding* binding, Fd made) override {
         target_ = target;
@@ -41,7 +41,7 @@ public:
 
 private:
     void add(const PlanPtr& plan, const Endpoint& address, const Binding* binding, Fd made) {
-        runs_.push_back(std::make_unique<SocketRun>(plan, address, seed_));
+        runs_.push_back(std::make_unique<SocketRun>(plan, address, seed_, closer_));
         record(runs_.size() - 1, runs_.back()->open(address, binding, std::move(made)));
     }
 
@@ -60,6 +60,7 @@ private:
 
     PlanPtr plan_;
     std::uint64_t seed_;
+    Closer& closer_;
     Endpoint target_;
     std::vector<std::unique_ptr<Run>> runs_;  // null: it has ended
     std::optional<Verdict> own_;
@@ -68,8 +69,8 @@ private:
 
 }  // namespace
 
-std::unique_ptr<Run> make_voted_run(PlanPtr plan, std::uint64_t seed) {
-    return std::make_unique<VotedRun>(std::move(plan), seed);
+std::unique_ptr<Run> make_voted_run(PlanPtr plan, std::uint64_t seed, Closer& closer) {
+    return std::make_unique<VotedRun>(std::move(plan), seed, closer);
 }
 
 }  // namespace lvs::checkers

@@ -68,6 +68,7 @@ Result<void> Worker::run() {
         send_pending();
     }
     if (error_) return std::unexpected(*error_);
+    driver_.stop();
     return {};
 }
 

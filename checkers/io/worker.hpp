@@ -2,7 +2,7 @@
 //
 // The worker's side of the link with the daemon. It receives checks, reports changes at once, and sends the last
 // results and a heartbeat every second. It never blocks: if the daemon does not read, the worker keeps each check's
-// last change and delays the results. The worker exits when the link closes.
+// last change and delays the results. When the link closes, the worker ends its connections in order, and exits.
 #pragma once
 
 #include <map>

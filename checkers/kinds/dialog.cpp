@@ -14,7 +14,9 @@ constexpr std::uint64_t kMaxAnswers = std::uint64_t{64} * 1024;
 
 class DialogProbe final : public Conversation {
 public:
-    explicit DialogProbe(const Dialog& dialog) : Conversation(dialog.read), dialog_(dialog) { send(dialog.opening); }
+    explicit DialogProbe(const Dialog& dialog) : Conversation(dialog.read, dialog.goodbye), dialog_(dialog) {
+        send(dialog.opening);
+    }
 
 private:
     void on_message(const std::string& message) override {
@@ -23,7 +25,7 @@ private:
             dialog_.rules, [this](const Rule& each) { return each.step == step_ && line_.starts_with(each.begins); });
         if (rule == dialog_.rules.end()) return conclude(Verdict::bad(mismatch()));
         if (rule->then == Then::is_healthy)
-            return conclude(Verdict::good(std::string(rule->says.empty() ? dialog_.healthy : rule->says)), rule->send);
+            return conclude(Verdict::good(std::string(rule->says.empty() ? dialog_.healthy : rule->says)));
         send(rule->send);
         if (rule->then == Then::go_on) ++step_;
     }
@@ -43,7 +45,6 @@ private:
 struct DialogPlan final : Plan {
     explicit DialogPlan(const Dialog& of) : dialog(of) {}
     const Dialog& dialog;
-    [[nodiscard]] bool closes_by_reset() const override { return false; }
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& /*target*/, std::uint64_t /*seed*/) const override {
         return std::make_unique<DialogProbe>(dialog);
     }
@@ -52,36 +53,29 @@ struct DialogPlan final : Plan {
 }  // namespace
 
 Step Conversation::on_data(std::span<const std::uint8_t> bytes) {
-    if (verdict_) return Step::wait();  // the answer to the goodbye does not matter
     received_ += bytes.size();
     pending_ += as_text(bytes);
     output_.clear();
     while (const auto message = read_(pending_)) {
         has_message_ = true;
         on_message(*message);
-        if (verdict_) return has_goodbye_ ? Step::send(output_) : Step::done(*verdict_);
+        if (verdict_) return Step::done(*verdict_);
     }
     if (received_ > kMaxAnswers) return Step::done(Verdict::bad("more than 64 KiB without the expected response"));
     return Step::send(output_);
 }
 
-void Conversation::conclude(Verdict verdict, std::string_view goodbye) {
-    verdict_ = std::move(verdict);
-    has_goodbye_ = !goodbye.empty();
-    send(goodbye);
+// A server that has not yet greeted or answered is not ready for another command.
+Goodbye Conversation::goodbye() {
+    if (!has_message_ || goodbye_.empty()) return {};
+    return {.request = std::string(goodbye_), .server_closes = true};
 }
 
 Verdict Conversation::on_eof(const Progress& progress) {
-    if (verdict_) return *verdict_;
     return has_message_ ? Verdict::bad(mismatch() + " before the end") : Probe::on_eof(progress);
 }
 
-Verdict Conversation::on_error(int error_number, const Progress& progress) {
-    return verdict_ ? *verdict_ : Probe::on_error(error_number, progress);
-}
-
 Verdict Conversation::on_deadline(const Progress& progress) {
-    if (verdict_) return *verdict_;
     return has_message_ ? Verdict::bad(mismatch() + " in " + in_words(progress.timeout)) : Probe::on_deadline(progress);
 }
 

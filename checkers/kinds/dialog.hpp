@@ -8,8 +8,6 @@
 //   Rule     says at which step a line is expected, what it means, and what the check sends then.
 //
 // A protocol with a login needs code, and derives its probe from Conversation (redis.hpp).
-//
-// The run ends when the server has closed the connection after the goodbye. lvsd closes these connections with a FIN.
 #pragma once
 
 #include <cstdint>
@@ -43,32 +41,33 @@ public:
     Step on_connected() final { return Step::send(output_); }
     Step on_data(std::span<const std::uint8_t> bytes) final;
     Verdict on_eof(const Progress& progress) final;
-    Verdict on_error(int error_number, const Progress& progress) final;
     Verdict on_deadline(const Progress& progress) final;
+    Goodbye goodbye() final;
 
 protected:
-    explicit Conversation(Reader read) : read_(read) {}
+    // `goodbye` is a literal that makes the server close the connection. It is empty if the protocol has none.
+    Conversation(Reader read, std::string_view goodbye) : read_(read), goodbye_(goodbye) {}
     virtual void on_message(const std::string& message) = 0;
     // Compares the last message with the expected one: "expected 'ok', got 'error 1045'".
     [[nodiscard]] virtual std::string mismatch() const = 0;
 
     void send(std::string_view bytes) { output_ += bytes; }  // in the constructor: the opening
-    // With a goodbye, the run ends when the server has closed the connection. Otherwise it ends at once.
-    void conclude(Verdict verdict, std::string_view goodbye = {});
+    void conclude(Verdict verdict) { verdict_ = std::move(verdict); }
 
 private:
     Reader read_;
+    std::string_view goodbye_;
     std::string pending_;  // received and not yet read
     std::string output_;
     std::optional<Verdict> verdict_;
     std::uint64_t received_ = 0;
-    bool has_message_ = false, has_goodbye_ = false;
+    bool has_message_ = false;
 };
 
 enum class Then : std::uint8_t {
     wait,        // for the next line of this step
     go_on,       // to the next step
-    is_healthy,  // the goodbye is sent, if there is one, and the check succeeds
+    is_healthy,  // the check succeeds
 };
 
 struct Rule {
@@ -84,7 +83,8 @@ struct Dialog {
     Reader read = read_line;
     std::string_view opening = {};  // sent first
     std::span<const Rule> rules;
-    std::string_view healthy;  // the reason of a good verdict
+    std::string_view healthy;       // the reason of a good verdict
+    std::string_view goodbye = {};  // sent last, whatever the verdict
 };
 
 // `dialog` must outlive the plan.

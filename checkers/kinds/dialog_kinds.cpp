@@ -24,40 +24,42 @@ constexpr std::array kSshRules{Rule{0, "SSH-2.0-", go_on, "SSH-2.0-lvsd\r\n"},
                                Rule{1, "packet", is_healthy}};
 constexpr Dialog kSsh{.read = read_ssh, .rules = kSshRules, .healthy = "greeted"};
 
-constexpr std::array kMemcachedRules{Rule{0, "VERSION ", is_healthy, "quit\r\n"}};
-constexpr Dialog kMemcached{.opening = "version\r\n", .rules = kMemcachedRules, .healthy = "answered version"};
+constexpr std::array kMemcachedRules{Rule{0, "VERSION ", is_healthy}};
+constexpr Dialog kMemcached{
+    .opening = "version\r\n", .rules = kMemcachedRules, .healthy = "answered version", .goodbye = "quit\r\n"};
 
 // An anonymous bind, then an unbind. The results 8, 48 and 53 refuse anonymous clients.
 constexpr auto kUnbind = "\x30\x05\x02\x01\x02\x42\x00"sv;
 constexpr auto kNoStrangers = "answered, refuses anonymous clients"sv;
-constexpr std::array kLdapRules{
-    Rule{0, "result 0 ", is_healthy, kUnbind}, Rule{0, "result 8 ", is_healthy, kUnbind, kNoStrangers},
-    Rule{0, "result 48 ", is_healthy, kUnbind, kNoStrangers}, Rule{0, "result 53 ", is_healthy, kUnbind, kNoStrangers}};
+constexpr std::array kLdapRules{Rule{0, "result 0 ", is_healthy}, Rule{0, "result 8 ", is_healthy, "", kNoStrangers},
+                                Rule{0, "result 48 ", is_healthy, "", kNoStrangers},
+                                Rule{0, "result 53 ", is_healthy, "", kNoStrangers}};
 constexpr Dialog kLdap{.read = read_ldap,
                        .opening = "\x30\x0c\x02\x01\x01\x60\x07\x02\x01\x03\x04\x00\x80\x00"sv,
                        .rules = kLdapRules,
-                       .healthy = "answered a bind"};
+                       .healthy = "answered a bind",
+                       .goodbye = kUnbind};
 
 // CONNECT without a client id, for a new session; then DISCONNECT. The codes 4 and 5 refuse clients without a login.
-constexpr std::array kMqttRules{Rule{0, "connack 0", is_healthy, "\xe0\x00"sv},
+constexpr std::array kMqttRules{Rule{0, "connack 0", is_healthy},
                                 Rule{0, "connack 4", is_healthy, "", "answered, asks for a login"},
                                 Rule{0, "connack 5", is_healthy, "", "answered, asks for a login"}};
 constexpr Dialog kMqtt{.read = read_mqtt,
                        .opening = "\x10\x0c\x00\x04MQTT\x04\x02\x00\x0a\x00\x00"sv,
                        .rules = kMqttRules,
-                       .healthy = "accepted the connection"};
+                       .healthy = "accepted the connection",
+                       .goodbye = "\xe0\x00"sv};
 
-constexpr std::array kImapRules{Rule{0, "* OK", is_healthy, "a LOGOUT\r\n"},
-                                Rule{0, "* PREAUTH", is_healthy, "a LOGOUT\r\n"}};
-constexpr Dialog kImap{.rules = kImapRules, .healthy = "greeted"};
+constexpr std::array kImapRules{Rule{0, "* OK", is_healthy}, Rule{0, "* PREAUTH", is_healthy}};
+constexpr Dialog kImap{.rules = kImapRules, .healthy = "greeted", .goodbye = "a LOGOUT\r\n"};
 
-constexpr std::array kPop3Rules{Rule{0, "+OK", is_healthy, "QUIT\r\n"}};
-constexpr Dialog kPop3{.rules = kPop3Rules, .healthy = "greeted"};
+constexpr std::array kPop3Rules{Rule{0, "+OK", is_healthy}};
+constexpr Dialog kPop3{.rules = kPop3Rules, .healthy = "greeted", .goodbye = "QUIT\r\n"};
 
 // A greeting can have several lines. Only the last one has a space after the code.
-constexpr std::array kFtpRules{Rule{0, "220 ", is_healthy, "QUIT\r\n"}, Rule{0, "220", go_on},
-                               Rule{1, "220 ", is_healthy, "QUIT\r\n"}, Rule{1, "", wait}};
-constexpr Dialog kFtp{.rules = kFtpRules, .healthy = "greeted"};
+constexpr std::array kFtpRules{Rule{0, "220 ", is_healthy}, Rule{0, "220", go_on}, Rule{1, "220 ", is_healthy},
+                               Rule{1, "", wait}};
+constexpr Dialog kFtp{.rules = kFtpRules, .healthy = "greeted", .goodbye = "QUIT\r\n"};
 
 // ---- their keys -------------------------------------------------------------------------------------------
 

@@ -28,7 +28,6 @@ struct RedisPlan final : Plan {
     Account account;
     ReplicaRules replica;
     std::uint64_t min_replicas = 0;
-    [[nodiscard]] bool closes_by_reset() const override { return false; }
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
 };
 
@@ -36,11 +35,11 @@ struct RedisPlan final : Plan {
 // address and port of its master, the state of the link and its offset.
 class RedisProbe final : public RedisConversation {
 public:
-    explicit RedisProbe(const RedisPlan& plan) : RedisConversation(plan.account, "PING\r\n", "+PONG"), plan_(plan) {}
+    explicit RedisProbe(const RedisPlan& plan)
+        : RedisConversation(plan.account, "PING\r\n", "+PONG", "QUIT\r\n"), plan_(plan) {}
 
 private:
     enum class Stage : std::uint8_t { ping, role, replicas, port, link, lag };
-    static constexpr std::string_view kQuit = "QUIT\r\n";
 
     void on_line(const std::string& line) override {
         if (stage_ == Stage::ping) return on_pong(line);
@@ -53,7 +52,7 @@ private:
         if (stage_ == Stage::port && line.starts_with(':') && parse_number(line.substr(1))) stage_ = Stage::link;
         constexpr std::string_view kLag = "master_last_io_seconds_ago:";
         if (stage_ == Stage::lag && line.starts_with(kLag))
-            conclude(plan_.replica.apply(role_, true, parse_number(line.substr(kLag.size()))), kQuit);
+            conclude(plan_.replica.apply(role_, true, parse_number(line.substr(kLag.size()))));
     }
 
     void on_pong(const std::string& line) {
@@ -61,11 +60,10 @@ private:
         if (line.starts_with("-NOAUTH"))
             return conclude(needs_role ? Verdict::bad("asks for a password; add `password_file` to the check",
                                                       ServerCondition::login_refused)
-                                       : Verdict::good("answered, asks for a password"),
-                            kQuit);
+                                       : Verdict::good("answered, asks for a password"));
         if (line.starts_with("-MASTERDOWN") && account_.role == Role::primary) return on_role("slave");
         if (!line.starts_with("+PONG")) return refuse(line);
-        if (!needs_role) return conclude(Verdict::good("answered PING"), kQuit);
+        if (!needs_role) return conclude(Verdict::good("answered PING"));
         stage_ = Stage::role;
         ask("ROLE\r\n", "master or slave");
     }
@@ -74,20 +72,19 @@ private:
         if (line != "master" && line != "slave") return refuse(line);
         role_ = role_verdict(line == "master", account_.role);
         if (role_.outcome != Outcome::ok || (plan_.min_replicas == 0 && plan_.replica.is_empty()))
-            return conclude(role_, kQuit);
+            return conclude(role_);
         stage_ = line == "master" ? Stage::replicas : Stage::port;
     }
 
     void on_replicas(std::uint64_t count) {
-        if (count >= plan_.min_replicas) return conclude(role_, kQuit);
-        conclude(failed_despite(role_, fmt::format("is primary with {} replicas, expected at least {}", count,
-                                                   plan_.min_replicas)),
-                 kQuit);
+        if (count >= plan_.min_replicas) return conclude(role_);
+        conclude(failed_despite(
+            role_, fmt::format("is primary with {} replicas, expected at least {}", count, plan_.min_replicas)));
     }
 
     void on_link(bool is_connected) {
         if (!is_connected || !plan_.replica.max_lag)
-            return conclude(plan_.replica.apply(role_, is_connected, std::nullopt), kQuit);
+            return conclude(plan_.replica.apply(role_, is_connected, std::nullopt));
         stage_ = Stage::lag;
         ask("INFO replication\r\n", "master_last_io_seconds_ago");
     }
@@ -154,8 +151,9 @@ std::string redis_command(std::initializer_list<std::string_view> words) {
     return out;
 }
 
-RedisConversation::RedisConversation(const Account& account, std::string command, std::string_view expected)
-    : Conversation(read_line), account_(account), after_login_(std::move(command)), expected_(expected) {
+RedisConversation::RedisConversation(const Account& account, std::string command, std::string_view expected,
+                                     std::string_view goodbye)
+    : Conversation(read_line, goodbye), account_(account), after_login_(std::move(command)), expected_(expected) {
     if (!account.user.empty())
         send(redis_command({"AUTH", account.user, account.password}));
     else if (!account.password.empty())

@@ -16,7 +16,8 @@ namespace lvs::checkers {
 class RedisConversation : public Conversation {
 protected:
     // `expected` describes the answer for reasons, and is a literal.
-    RedisConversation(const Account& account, std::string command, std::string_view expected);
+    RedisConversation(const Account& account, std::string command, std::string_view expected,
+                      std::string_view goodbye = {});
     void ask(std::string_view command, std::string_view expected);
     virtual void on_line(const std::string& line) = 0;
     void refuse(const std::string& line);

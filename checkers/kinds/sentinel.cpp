@@ -89,7 +89,6 @@ struct MonitoredPlan final : Plan {
     PlanPtr server;
     std::vector<Voter> sentinels;
 
-    [[nodiscard]] bool closes_by_reset() const override { return false; }
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override {
         return server->start(target, seed);
     }

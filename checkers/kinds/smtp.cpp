@@ -64,7 +64,6 @@ struct SmtpPlan final : Plan {
     std::string name;
     PlanPtr upgraded;      // the plan for the part inside TLS; null without STARTTLS
     bool greeted = false;  // true inside TLS: the greeting came before, so the probe begins with EHLO
-    [[nodiscard]] bool closes_by_reset() const override { return false; }
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
 };
 
@@ -88,20 +87,27 @@ public:
     }
 
     Verdict on_eof(const Progress& progress) override {
-        if (verdict_) return *verdict_;
         return tls_ ? tls_->on_eof(progress) : Probe::on_eof(progress);
     }
     Verdict on_error(int error_number, const Progress& progress) override {
-        if (verdict_) return *verdict_;
         return tls_ ? tls_->on_error(error_number, progress) : Probe::on_error(error_number, progress);
     }
     Verdict on_deadline(const Progress& progress) override {
-        if (verdict_) return *verdict_;
         return tls_ ? tls_->on_deadline(progress) : Probe::on_deadline(progress);
     }
 
+    // A client must not speak before the greeting, nor in plain text after a STARTTLS that the server may accept.
+    Goodbye goodbye() override {
+        if (tls_) return tls_->goodbye();
+
+        const bool is_greeted = plan_.greeted || !replies_.last().empty();
+        const bool may_begin_tls = state_ == State::said_starttls && replies_.last().starts_with('2');
+        if (!is_greeted || may_begin_tls) return {};
+        return {.request = "QUIT\r\n", .server_closes = true};
+    }
+
 private:
-    enum class State { connected, said_ehlo, said_helo, said_starttls, said_quit };
+    enum class State { connected, said_ehlo, said_helo, said_starttls };
 
     Step on_reply() {
         switch (state_) {
@@ -116,8 +122,6 @@ private:
             case State::said_starttls:
                 if (auto wrong = expect("220", "to STARTTLS")) return *std::move(wrong);
                 return begin_tls();
-            case State::said_quit:
-                return Step::done(*verdict_);
         }
         return Step::wait();
     }
@@ -131,10 +135,12 @@ private:
         if (auto wrong = expect("250", fmt::format("to {}", word))) return *std::move(wrong);
         if (plan_.upgraded && !replies_.offers_tls())
             return Step::done(Verdict::bad("the server does not offer STARTTLS"));
-        state_ = plan_.upgraded ? State::said_starttls : State::said_quit;
-        if (plan_.upgraded) return Step::send("STARTTLS\r\n");
-        verdict_ = Verdict::good(fmt::format("greeted and answered {}{}", word, plan_.greeted ? " inside TLS" : ""));
-        return Step::send("QUIT\r\n");
+        if (plan_.upgraded) {
+            state_ = State::said_starttls;
+            return Step::send("STARTTLS\r\n");
+        }
+        return Step::done(
+            Verdict::good(fmt::format("greeted and answered {}{}", word, plan_.greeted ? " inside TLS" : "")));
     }
 
     // An attacker could insert replies before the TLS handshake, so bytes after the reply to STARTTLS are an error.
@@ -156,8 +162,7 @@ private:
     State state_ = State::connected;
     SmtpReplies replies_;
     std::string output_;
-    std::optional<Verdict> verdict_;  // after QUIT
-    std::unique_ptr<Probe> tls_;      // after STARTTLS, handles all events
+    std::unique_ptr<Probe> tls_;  // after STARTTLS, handles all events
 };
 
 std::unique_ptr<Probe> SmtpPlan::start(const Endpoint& target, std::uint64_t seed) const {

@@ -22,7 +22,7 @@ constexpr std::array kTcpServers{
     ServerNote{"Squid", "1 line in access.log", ""},
     ServerNote{"BIND", "nothing, or 1 line in the log for a reset", "Use a check of kind dns."},
     ServerNote{"Python's http.server", "a traceback with ConnectionResetError, because the check ends with a reset",
-               "Set `close = \"fin\"`. In a check of kind http, set `method = \"HEAD\"`."},
+               "Set `close = \"fin\"`."},
     ServerNote{"unbound, Samba, CUPS, etcd", "nothing", ""}};
 
 constexpr std::array kTcpKeys{
@@ -35,12 +35,12 @@ constexpr std::array kTcpKeys{
             .example = "\"+PONG\""},
     KeySpec{.key = "close",
             .type = ValueType::choice,
-            .fallback = "reset",
             .choices = kCloses,
             .doc =
-                "How lvsd closes the connection. A reset costs the director and the server least, but some servers log "
-                "it as an error.",
-            .example = "\"fin\""},
+                "How lvsd closes the connection. A reset costs the director and the server least, but it is an error "
+                "for a server that has begun to serve the client.",
+            .example = "\"fin\"",
+            .otherwise = "\"fin\" with `send`, `expect` or a PROXY header, and otherwise \"reset\""},
     kWatchKey,
 };
 
@@ -48,8 +48,11 @@ struct TcpPlan final : Plan {
     std::string send;
     std::string expect;
     Role role = Role::any;
-    bool by_reset = true;
-    [[nodiscard]] bool closes_by_reset() const override { return by_reset; }
+    std::string close;  // It is empty if the key is not set.
+    [[nodiscard]] bool closes_by_reset(bool has_header) const override {
+        if (!close.empty()) return close == "reset";
+        return !has_header && send.empty() && expect.empty();
+    }
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
 };
 
@@ -106,7 +109,7 @@ Result<PlanPtr> make_tcp(const Params& params) {
     plan->send = value_or<std::string>(params, "send", "");
     plan->expect = value_or<std::string>(params, "expect", "");
     plan->role = model::wanted_role("tcp", params);
-    plan->by_reset = value_or<std::string>(params, "close", "reset") == "reset";
+    plan->close = value_or<std::string>(params, "close", "");
     if (plan->expect.size() > 1024 || plan->send.size() > 4096)
         return fail(std::errc::invalid_argument, "send has at most 4096 bytes, expect 1024");
     return plan;
@@ -116,8 +119,8 @@ Result<PlanPtr> make_tcp(const Params& params) {
 
 const Kind kTcp{
     {.kind = "tcp",
-     .doc = "Connects by TCP. With `expect`, the server must also send the expected text. The check ends with a "
-            "reset, unless `close` is \"fin\". Some servers log "
+     .doc = "Connects by TCP. With `expect`, the server must also send the expected text. A check that only "
+            "connects ends with a reset, unless `close` is \"fin\". Some servers log "
             "such connections, or block clients that make many of them, see CHECKS AND SERVERS.",
      .keys = kTcpKeys,
      .validate = validate_by<make_tcp>,

@@ -60,7 +60,6 @@ struct TlsPlan final : Plan {
     std::string alpn;  // the offered protocols, for reasons
     std::int64_t min_days = 0;
     mutable TlsSessions sessions;  // kept between runs; has no influence on verdicts
-    [[nodiscard]] bool closes_by_reset() const override { return !inner || inner->closes_by_reset(); }
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
 };
 
@@ -116,7 +115,7 @@ public:
         if (!plan_.resume) return;
         if ((offered_ || at_most_1_2_) && !shaken_) plan_.sessions.forget(target_);
         if (!trusted_ || !not_after_) return;
-        // The connection ends without close_notify. Without this call, OpenSSL would not resume the session.
+        // A broken connection ends without close_notify. Without this call, OpenSSL would not resume its session.
         SSL_set_shutdown(connection_.get(), SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN);
         if (SSL_session_reused(connection_.get()) != 1 && !at_most_1_2_) {
             plan_.sessions.put_new(target_, ticket_.get(), wall_clock(), seed_);
@@ -156,6 +155,19 @@ public:
         if (!progress.connected) return Probe::on_deadline(progress);
         if (!shaken_) return Verdict::bad("no TLS handshake in " + in_words(progress.timeout));
         return with_days(inner_->on_deadline(inside(progress)));
+    }
+
+    // OpenSSL sends no close_notify during the handshake, or after a fatal alert.
+    Goodbye goodbye() override {
+        if (SSL_is_init_finished(connection_.get()) != 1) return {};
+
+        auto goodbye = inner_ && trusted_ ? inner_->goodbye() : Goodbye{};
+        encrypt(goodbye.request);
+        goodbye.request = take_output();
+
+        SSL_shutdown(connection_.get());
+        goodbye.close_notify = take_output();
+        return goodbye;
     }
 
 private:
@@ -263,16 +275,22 @@ private:
     }
 
     std::optional<Verdict> apply(Step step) {
-        if (!step.output.empty())
-            SSL_write(connection_.get(), step.output.data(), static_cast<int>(step.output.size()));
+        encrypt(step.output);
         if (step.verdict) return with_days(*std::move(step.verdict));
         return std::nullopt;
     }
 
-    Step step(std::optional<Verdict> verdict) {
+    Step step(std::optional<Verdict> verdict) { return {take_output(), std::move(verdict)}; }
+
+    void encrypt(std::string_view plain) {
+        if (!plain.empty()) SSL_write(connection_.get(), plain.data(), static_cast<int>(plain.size()));
+    }
+
+    // Returns the records for the server. They are valid until the next call.
+    std::string_view take_output() {
         output_.resize(static_cast<std::size_t>(BIO_ctrl_pending(to_server_)));
         if (!output_.empty()) BIO_read(to_server_, output_.data(), static_cast<int>(output_.size()));
-        return {output_, std::move(verdict)};
+        return output_;
     }
 
     [[nodiscard]] Verdict with_days(Verdict verdict) const {

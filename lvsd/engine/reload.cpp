@@ -206,6 +206,11 @@ CheckId Engine::Impl::intern(const model::VirtualService& of, const model::RealS
     const auto via_mark = via ? std::optional(enter(*via)) : std::nullopt;
     auto slot = slot_for(server, check, via);
     slot.wanted.check.proxy_protocol = header_of(of, check);
+
+    // A connection with a PROXY header ends in order. The checker cannot know of a header that the service adds.
+    if (via && check.kind == "tcp" && of.proxy.proxy_protocol != model::ProxyProtocol::off)
+        slot.wanted.check.params.emplace("close", std::string("fin"));
+
     const auto known = by_check.find(&slot);
     const auto id = known != by_check.end() ? (*known)->wanted.id : CheckId{next_id};
     if (known == by_check.end()) {

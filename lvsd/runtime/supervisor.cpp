@@ -121,6 +121,29 @@ Work work_of(pid_t pid) {
     return {is_whole ? stat[name_end + 2] : '?', std::chrono::nanoseconds(nanoseconds)};
 }
 
+void await_end(asio::posix::stream_descriptor& pidfd, Duration timeout) {
+    if (!pidfd.is_open()) return;
+    pollfd ended{.fd = pidfd.native_handle(), .events = POLLIN, .revents = 0};
+    static_cast<void>(TEMP_FAILURE_RETRY(::poll(&ended, 1, static_cast<int>(timeout / std::chrono::milliseconds(1)))));
+}
+
+// A helper that finishes its work without a link. Its Asio handlers own it, so it ends with the process or the loop.
+struct DismissedProcess {
+    DismissedProcess(pid_t id, asio::posix::stream_descriptor descriptor, Duration grace)
+        : pid(id), pidfd(std::move(descriptor)), timer(pidfd.get_executor()), end_of_grace(monotonic_now() + grace) {}
+
+    ~DismissedProcess() {
+        await_end(pidfd, std::max(end_of_grace - monotonic_now(), Duration::zero()));
+        if (::kill(pid, SIGKILL) == 0) await_end(pidfd, kUsualDeath);
+        waitpid(pid, nullptr, WNOHANG);
+    }
+
+    pid_t pid;
+    asio::posix::stream_descriptor pidfd;
+    asio::steady_timer timer;
+    Time end_of_grace;
+};
+
 }  // namespace
 
 Supervisor::Supervisor(asio::io_context& io, Program program, Callbacks callbacks)
@@ -204,7 +227,10 @@ Result<void> Supervisor::spawn() {
 
 void Supervisor::stop() {
     ++generation_;
-    wait_for_grace();
+    if (program_.linger == Duration::zero())
+        wait_for_grace();
+    else
+        dismiss();
     kill_and_reap(kUsualDeath);
     restart_.cancel();
 }
@@ -219,13 +245,21 @@ void Supervisor::wait_for_grace() {
     if (pid_ == 0 || program_.grace == Duration::zero()) return;
     error_code ignored;
     link_.close(ignored);
-    await_end(program_.grace);
+    await_end(process_, program_.grace);
 }
 
-void Supervisor::await_end(Duration timeout) {
-    if (!process_.is_open()) return;
-    pollfd ended{.fd = process_.native_handle(), .events = POLLIN, .revents = 0};
-    static_cast<void>(TEMP_FAILURE_RETRY(::poll(&ended, 1, static_cast<int>(timeout / std::chrono::milliseconds(1)))));
+// A process that has never been ready has no work to finish.
+void Supervisor::dismiss() {
+    if (pid_ == 0 || !ready_) return;
+    const auto dismissed =
+        std::make_shared<DismissedProcess>(std::exchange(pid_, 0), std::move(process_), program_.grace);
+
+    dismissed->timer.expires_after(program_.linger);
+    dismissed->timer.async_wait([dismissed](error_code error) {
+        if (!error) ::kill(dismissed->pid, SIGKILL);
+    });
+    dismissed->pidfd.async_wait(asio::posix::descriptor_base::wait_read,
+                                [dismissed](error_code) { dismissed->timer.cancel(); });
 }
 
 // The process has no state that must be saved, so it is killed without a request to stop.
@@ -238,7 +272,7 @@ void Supervisor::kill_and_reap(Duration timeout) {
     error_code ignored;
     link_.close(ignored);
     if (pid_ != 0) {
-        if (is_killed) await_end(timeout);
+        if (is_killed) await_end(process_, timeout);
         dying_.push_back(std::exchange(pid_, 0));
     }
     process_.close(ignored);

@@ -42,6 +42,9 @@ public:
         // The share of the loop's time that its messages and their callbacks may take, from 1 to 100. Beyond that they
         // wait in the link. The unused share of the last second is available at once.
         int max_loop_percent = 100;
+        // If it is not 0, stop() does not wait. The process gets this long to exit while the loop runs on, and the loop
+        // reaps it. If the loop is destroyed earlier, the process gets the rest of `grace`.
+        Duration linger{};
     };
     struct Callbacks {
         // Gets the first message. If on_hello or on_message returns an error, the process is replaced, and on_lost gets
@@ -95,7 +98,7 @@ private:
     void flush();
     void lose(std::string reason);
     void wait_for_grace();
-    void await_end(Duration timeout);
+    void dismiss();
     void kill_and_reap(Duration timeout);
     void reap();
     [[nodiscard]] Duration next_delay();

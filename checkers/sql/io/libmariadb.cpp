@@ -22,7 +22,7 @@ using MyHandle = std::unique_ptr<MYSQL, Freer<mysql_close>>;
 
 class MyConnection final : public Connection {
 public:
-    explicit MyConnection(Line& line) : line_(line) {}
+    explicit MyConnection(Line& line) : line_(line), guard_(*line.closer) {}
     ~MyConnection() override {
         // The library would wait for room in the socket to say goodbye.
         pollfd room{.fd = handle_ ? socket() : -1, .events = POLLOUT, .revents = 0};
@@ -38,6 +38,7 @@ public:
             &done, handle_.get(), address.c_str(), login.account.user.c_str(), login.account.password.c_str(),
             login.database.empty() ? nullptr : login.database.c_str(), line_.target.port, nullptr, 0);
         if (status == 0) return failure(Failure::Kind::local, mysql_error(handle_.get()));
+        guard_.hold(socket());
         if (const auto connected = line_.connect(socket()); !connected) break_off(connected.error());
         finish(status, [&](int ready) { return mysql_real_connect_cont(&done, handle_.get(), ready); });
         if (done == nullptr && was_asked_) return failure(Failure::Kind::declined, kPasswordIsWithheld);
@@ -160,6 +161,7 @@ private:
     }
 
     Line& line_;
+    CloseGuard guard_;
     MyHandle handle_{mysql_init(nullptr)};
     std::optional<Failure> broken_;
     bool has_limit_ = false;

@@ -63,7 +63,8 @@ Answer<Rows> rows_of(const PGresult* result) {
 
 class PgConnection final : public Connection {
 public:
-    PgConnection(PgHandle handle, Line& line) : handle_(std::move(handle)), line_(line) {}
+    PgConnection(CloseGuard guard, PgHandle handle, Line& line)
+        : guard_(std::move(guard)), handle_(std::move(handle)), line_(line) {}
 
     // The result of the last statement counts.
     Answer<Rows> query(const std::string& text) override {
@@ -100,6 +101,7 @@ private:
         return {};
     }
 
+    CloseGuard guard_;
     PgHandle handle_;
     Line& line_;
 };
@@ -132,6 +134,7 @@ PgHandle start_login(const Login& login, const TlsPaths& paths, const Endpoint& 
 }  // namespace
 
 Answer<ConnectionPtr> log_in_postgres(const Login& login, const TlsPaths& paths, Line& line) {
+    CloseGuard guard(*line.closer);
     auto handle = start_login(login, paths, line.target);
     if (PQstatus(handle.get()) != CONNECTION_STARTED)
         return failure(Failure::Kind::local, last_failure(handle.get()).text);
@@ -151,6 +154,7 @@ Answer<ConnectionPtr> log_in_postgres(const Login& login, const TlsPaths& paths,
             return std::unexpected(last_failure(handle.get()));
         }
         if (PQstatus(handle.get()) == CONNECTION_STARTED) {
+            guard.hold(PQsocket(handle.get()));
             if (const auto connected = line.connect(PQsocket(handle.get())); !connected)
                 return std::unexpected(connected.error());
         } else if (const auto ready = line.wait(state == PGRES_POLLING_READING ? POLLIN : POLLOUT); !ready) {
@@ -158,7 +162,7 @@ Answer<ConnectionPtr> log_in_postgres(const Login& login, const TlsPaths& paths,
         }
     }
     PQsetnonblocking(handle.get(), 1);
-    return std::make_unique<PgConnection>(std::move(handle), line);
+    return std::make_unique<PgConnection>(std::move(guard), std::move(handle), line);
 }
 
 }  // namespace lvs::checkers::sql

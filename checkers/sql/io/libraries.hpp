@@ -20,6 +20,7 @@ struct TlsPaths {
 [[nodiscard]] Result<void> load_mysql_plugins();
 
 // `plan` is an SqlPlan.
-[[nodiscard]] std::unique_ptr<RunSource> make_threaded_check(const CheckSpec& spec, PlanPtr plan);
+[[nodiscard]] std::unique_ptr<RunSource> make_threaded_check(const CheckSpec& spec, PlanPtr plan,
+                                                             std::shared_ptr<Closer> closer);
 
 }  // namespace lvs::checkers::sql

@@ -39,6 +39,11 @@ std::unexpected<Failure> failure(Failure::Kind kind, std::string text) {
     return std::unexpected(Failure{kind, std::move(text)});
 }
 
+void CloseGuard::hold(int socket) {
+    closer_.close(std::move(socket_));
+    socket_ = Fd(fcntl(socket, F_DUPFD_CLOEXEC, 0));
+}
+
 Answer<void> Line::find_route() const {
     if (is_cut()) return given_up();
     const Fd probe(::socket(target.address.is_v4() ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0));
@@ -83,7 +88,12 @@ Answer<short> Line::wait(short events) const {
     pollfd watched{.fd = socket_.get(), .events = events, .revents = 0};
     while (poll(&watched, 1, -1) < 0)
         if (errno != EINTR) return failure(Failure::Kind::local, std::generic_category().message(errno));
-    if (is_cut()) return given_up();
+    if (is_cut()) {
+        // The library would break the connection off, so the thread stays here until the Closer has ended it.
+        watched.events = POLLRDHUP;
+        static_cast<void>(TEMP_FAILURE_RETRY(poll(&watched, 1, -1)));
+        return given_up();
+    }
     if (info_of(socket_).tcpi_bytes_received > received_before_ + Run::kMaxReceived)
         return failure(Failure::Kind::lost, "more than 1 MiB without an end");
     return watched.revents;
@@ -104,9 +114,16 @@ Line::State Line::state() const {
 }
 
 void Line::cut() {
+    const bool is_connected = state() == State::connected;
     const std::lock_guard lock(mutex_);
-    is_cut_ = true;
-    if (socket_) static_cast<void>(shutdown(socket_.get(), SHUT_RDWR));
+    const bool was_cut = std::exchange(is_cut_, true);
+    if (was_cut || !socket_) return;
+
+    Fd duplicate(fcntl(socket_.get(), F_DUPFD_CLOEXEC, 0));
+    if (is_connected && duplicate)
+        closer->close(std::move(duplicate));
+    else
+        static_cast<void>(shutdown(socket_.get(), SHUT_RDWR));
 }
 
 bool Line::is_cut() const {

@@ -4,6 +4,7 @@
 // the run has come, and can end the wait, also one inside the library.
 #pragma once
 
+#include <memory>
 #include <mutex>
 
 #include "checkers/io/run.hpp"
@@ -12,6 +13,22 @@
 namespace lvs::checkers::sql {
 
 [[nodiscard]] std::unexpected<Failure> failure(Failure::Kind kind, std::string text);
+
+// Holds a library's connection open when the library has closed its socket, and then passes it to the Closer.
+// Declare it before the library's handle, so that the library says goodbye first.
+class CloseGuard {
+public:
+    explicit CloseGuard(Closer& closer) : closer_(closer) {}
+    CloseGuard(CloseGuard&&) = default;
+    ~CloseGuard() { closer_.close(std::move(socket_)); }
+
+    // Duplicates `socket`, and ends the connection that it has held before.
+    void hold(int socket);
+
+private:
+    Closer& closer_;
+    Fd socket_;
+};
 
 class Line {
 public:
@@ -22,7 +39,8 @@ public:
         connected,
     };
 
-    Line(const Endpoint& server, const Binding& how) : target(server), binding(how) {}
+    Line(const Endpoint& server, const Binding& how, std::shared_ptr<Closer> shared_closer)
+        : target(server), binding(how), closer(std::move(shared_closer)) {}
 
     // ---- for the thread of the run
     // Finds the faults that would end the library's connect() at once. The library has only words for them.
@@ -37,10 +55,12 @@ public:
 
     // ---- for the loop
     [[nodiscard]] State state() const;
-    void cut();  // until release(), all waits fail
+    // Ends the connection, in order if the server's host answers. From its end until release(), all waits fail.
+    void cut();
 
     const Endpoint target;
     const Binding binding;
+    const std::shared_ptr<Closer> closer;
 
 private:
     [[nodiscard]] bool is_cut() const;

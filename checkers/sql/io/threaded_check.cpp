@@ -39,10 +39,10 @@ private:
 
 // Owners: the check, and its thread, which may outlive it.
 struct SharedState {
-    SharedState(const CheckSpec& spec, PlanPtr any_plan)
+    SharedState(const CheckSpec& spec, PlanPtr any_plan, std::shared_ptr<Closer> closer)
         : plan(std::static_pointer_cast<const SqlPlan>(std::move(any_plan))),
           is_postgres(spec.kind == postgres_kind().spec.kind),
-          line(spec.target, {spec.source, spec.proxy_protocol.value_or(model::ProxyProtocol::off)}),
+          line(spec.target, {spec.source, spec.proxy_protocol.value_or(model::ProxyProtocol::off)}, std::move(closer)),
           session(*plan, spec.timeout, [this] { return log_in(); }) {}
 
     Answer<ConnectionPtr> log_in() {
@@ -141,7 +141,8 @@ private:
 
 class ThreadedCheck final : public RunSource {
 public:
-    ThreadedCheck(const CheckSpec& spec, PlanPtr plan) : state_(std::make_shared<SharedState>(spec, std::move(plan))) {}
+    ThreadedCheck(const CheckSpec& spec, PlanPtr plan, std::shared_ptr<Closer> closer)
+        : state_(std::make_shared<SharedState>(spec, std::move(plan), std::move(closer))) {}
     ~ThreadedCheck() override { state_->line.cut(); }
     std::unique_ptr<Run> start() override { return std::make_unique<ThreadedRun>(state_); }
     [[nodiscard]] int watched_socket() const override {
@@ -155,8 +156,8 @@ private:
 
 }  // namespace
 
-std::unique_ptr<RunSource> make_threaded_check(const CheckSpec& spec, PlanPtr plan) {
-    return std::make_unique<ThreadedCheck>(spec, std::move(plan));
+std::unique_ptr<RunSource> make_threaded_check(const CheckSpec& spec, PlanPtr plan, std::shared_ptr<Closer> closer) {
+    return std::make_unique<ThreadedCheck>(spec, std::move(plan), std::move(closer));
 }
 
 }  // namespace lvs::checkers::sql

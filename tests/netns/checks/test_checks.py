@@ -268,7 +268,7 @@ def test_the_settings_of_the_manual_leave_no_traceback_in_pythons_server(make_cl
 address = "{ONE_OF_EACH.vip}:80"
 servers = ["{cluster["s1"].address()}:8000"]
 checks = [{{ kind = "tcp", close = "fin", interval = "200ms", timeout = "10s" }},
-          {{ kind = "http", method = "HEAD", interval = "200ms", timeout = "10s" }}]
+          {{ kind = "http", interval = "200ms", timeout = "10s" }}]
 """).start()
-    wait_for(lambda: server.output().count("HEAD /") >= 5, 20, "five checks have run")
+    wait_for(lambda: server.output().count("GET /") >= 5, 20, "five checks have run")
     assert "Traceback" not in server.output()

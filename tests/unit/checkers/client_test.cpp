@@ -556,9 +556,9 @@ TEST_F(ClientTest, StopEndsTheWorker) {
     ASSERT_TRUE(eventually([this] { return ready_ == 1; }));
     const auto pid = client_->pids().at(0);
     client_->stop();
-    EXPECT_EQ(kill(pid, 0), -1);
     io_.restart();
-    io_.run();  // nothing is left to wait for
+    io_.run();  // only the end of the worker is left to wait for
+    EXPECT_EQ(kill(pid, 0), -1);
     EXPECT_EQ(lost_, 0);
 }
 

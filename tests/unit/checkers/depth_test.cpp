@@ -119,6 +119,7 @@ TEST_F(StartTls, GoesOnInside) {
         }
         EXPECT_EQ(run.result(), "ok: greeted and answered EHLO inside TLS");
         EXPECT_EQ(run.verdict()->certificate_days, 30);
+        static_cast<void>(server.exchange(run.goodbye().sent().substr(sent)));
         EXPECT_EQ(server.plain(), "EHLO lvsd\r\nQUIT\r\n");
     }
 }

@@ -21,7 +21,7 @@ Talk talk(std::string_view kind, const std::vector<std::string>& answers, const 
         run.connect();
         for (const auto& answer : answers)
             run.say(answer, piece);
-        run.close();
+        run.close().goodbye();
         if (first.result.empty()) first = {run.result(), run.sent()};
         EXPECT_EQ(run.result(), first.result) << kind << " in pieces of " << piece;
     }
@@ -72,14 +72,14 @@ TEST(Dialog, KindsOfText) {
              Row{"redis", "-NOAUTH Authentication required.\r\n", "ok: answered, asks for a password",
                  "PING\r\nQUIT\r\n"},
              Row{"redis", "-LOADING Redis is loading\r\n", "failed: expected '+PONG', got '-LOADING Redis is loading'",
-                 "PING\r\n"},
+                 "PING\r\nQUIT\r\n"},
              Row{"memcached", "VERSION 1.6.18\r\n", "ok: answered version", "version\r\nquit\r\n"},
              Row{"imap", "* OK [CAPABILITY IMAP4rev1] ready.\r\n", "ok: greeted", "a LOGOUT\r\n"},
-             Row{"imap", "* BYE busy\r\n", "failed: expected '* OK', got '* BYE busy'", ""},
+             Row{"imap", "* BYE busy\r\n", "failed: expected '* OK', got '* BYE busy'", "a LOGOUT\r\n"},
              Row{"pop3", "+OK ready.\r\n", "ok: greeted", "QUIT\r\n"},
              Row{"ftp", "220-Welcome\r\n to this\r\n220 server\r\n", "ok: greeted", "QUIT\r\n"},
              Row{"ftp", "220-Welcome\r\nto this\r\n220 server\r\n", "ok: greeted", "QUIT\r\n"},
-             Row{"ftp", "421 busy\r\n", "failed: expected '220', got '421 busy'", ""},
+             Row{"ftp", "421 busy\r\n", "failed: expected '220', got '421 busy'", "QUIT\r\n"},
          }) {
         const auto outcome = talk(row.kind, {row.answer});
         EXPECT_EQ(outcome.result, row.result) << row.kind;
@@ -88,7 +88,7 @@ TEST(Dialog, KindsOfText) {
 }
 
 TEST(Dialog, AServerThatDoesNotHangUpIsHealthyAllTheSame) {
-    EXPECT_EQ(ProbeRun("redis", {}).connect().say("+PONG\r\n").deadline().result(), "ok: answered PING");
+    EXPECT_EQ(ProbeRun("redis", {}).connect().say("+PONG\r\n").result(), "ok: answered PING");
     EXPECT_EQ(ProbeRun("redis", {}).connect().deadline().result(), "failed: no response in 500 ms");
     std::string endless;
     while (endless.size() < 70'000)
@@ -97,11 +97,9 @@ TEST(Dialog, AServerThatDoesNotHangUpIsHealthyAllTheSame) {
 }
 
 TEST(Dialog, ConnectionsEndAsTheServerLikesIt) {
-    EXPECT_TRUE((*make_plan("tcp", {}))->closes_by_reset());
-    EXPECT_FALSE((*make_plan("tcp", {{"close", "fin"s}}))->closes_by_reset());
-    for (const auto* const kind : {"ssh", "smtp", "imap"})
-        EXPECT_FALSE((*make_plan(kind, {}))->closes_by_reset()) << kind;
-    EXPECT_FALSE((*make_plan("imap", {{"tls", true}}))->closes_by_reset());
+    EXPECT_TRUE((*make_plan("tcp", {}))->closes_by_reset(false));
+    EXPECT_FALSE((*make_plan("tcp", {{"close", "fin"s}}))->closes_by_reset(false));
+    EXPECT_TRUE((*make_plan("tcp", {{"close", "reset"s}, {"expect", "ready"s}}))->closes_by_reset(false));
     EXPECT_FALSE(make_plan("mysql", {{"user", ""s}}));
 }
 

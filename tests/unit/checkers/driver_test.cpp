@@ -83,10 +83,11 @@ TEST_F(DriverTest, AServerThatTakesTheConnectionIsNotGone) {
 
 TEST_F(DriverTest, AServerWhoseQueueIsFullGivesNoConnection) {
     const Listener listener(0);
+    Closer closer;
     std::vector<std::unique_ptr<SocketRun>> fillers;  // the queue of a backlog of 0 holds one
     const auto plan = make_plan("tcp", {});
     for (int i = 0; i < 4; ++i) {
-        fillers.push_back(std::make_unique<SocketRun>(*plan, listener.endpoint(), 0));
+        fillers.push_back(std::make_unique<SocketRun>(*plan, listener.endpoint(), 0, closer));
         ASSERT_FALSE(fillers.back()->open(listener.endpoint(), nullptr, {}));
     }
     auto check = spec(listener.endpoint(), "tcp");
@@ -97,7 +98,8 @@ TEST_F(DriverTest, AServerWhoseQueueIsFullGivesNoConnection) {
 // To send such an error needs a raw socket, so the test only reads the option.
 TEST_F(DriverTest, AUdpSocketHearsThatItsHostIsUnreachable) {
     const auto target = *parse_endpoint("127.0.0.1:9");
-    SocketRun run(*make_plan("udp", {}), target, 0);
+    Closer closer;
+    SocketRun run(*make_plan("udp", {}), target, 0, closer);
     ASSERT_FALSE(run.open(target, nullptr, {}));
     int on = 0;
     socklen_t size = sizeof on;

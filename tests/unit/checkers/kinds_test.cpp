@@ -172,20 +172,29 @@ TEST(Smtp, GreetsAndSaysEhlo) {
     ProbeRun run("smtp", {{"helo", std::string("director.example.org")}});
     EXPECT_EQ(run.connect().sent(), "");
     EXPECT_EQ(run.say("220-hello\r\n220 mail.example.org ESMTP\r\n").sent(), "EHLO director.example.org\r\n");
-    EXPECT_EQ(run.say("250-mail.example.org\r\n250-STARTTLS\r\n250 OK\r\n").result(), "undecided");
-    EXPECT_EQ(run.sent(), "EHLO director.example.org\r\nQUIT\r\n");
-    EXPECT_EQ(run.say("221 bye\r\n").result(), "ok: greeted and answered EHLO");
+    EXPECT_EQ(run.say("250-mail.example.org\r\n250-STARTTLS\r\n250 OK\r\n").result(), "ok: greeted and answered EHLO");
+    EXPECT_EQ(run.goodbye().sent(), "EHLO director.example.org\r\nQUIT\r\n");
     EXPECT_EQ(evaluate("smtp", {}, "220 x\r\n250 y\r\n", true), "ok: greeted and answered EHLO");
 }
 
 // RFC 5321 3.2
 TEST(Smtp, AServerWithoutEhloGetsHelo) {
     ProbeRun run("smtp", {{"helo", std::string("d")}});
-    run.connect().say("220 x\r\n").say("502 what\r\n").say("250 y\r\n").say("221 bye\r\n");
+    run.connect().say("220 x\r\n").say("502 what\r\n").say("250 y\r\n").goodbye();
     EXPECT_EQ(run.sent(), "EHLO d\r\nHELO d\r\nQUIT\r\n");
     EXPECT_EQ(run.result(), "ok: greeted and answered HELO");
     EXPECT_EQ(evaluate("smtp", {{"starttls", true}}, "220 x\r\n500 what\r\n250 y\r\n"),
               "failed: the server does not offer STARTTLS");
+}
+
+TEST(Smtp, QuitsOnlyWhereACommandIsAllowed) {
+    const auto sent_after = [](std::string_view replies) {
+        return ProbeRun("smtp", {{"starttls", true}}).connect().say(replies, 1).deadline().goodbye().sent();
+    };
+    EXPECT_EQ(sent_after("220-wait\r\n"), "");
+    EXPECT_EQ(sent_after("554 no service\r\n"), "QUIT\r\n");
+    EXPECT_EQ(sent_after("220 x\r\n250 STARTTLS\r\n"), "EHLO lvsd\r\nSTARTTLS\r\n");
+    EXPECT_EQ(sent_after("220 x\r\n250 STARTTLS\r\n454 later\r\n"), "EHLO lvsd\r\nSTARTTLS\r\nQUIT\r\n");
 }
 
 TEST(Smtp, NamesTheWrongReply) {

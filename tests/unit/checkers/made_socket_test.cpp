@@ -199,7 +199,8 @@ std::optional<Verdict> ping(const Endpoint& target) {
     const auto plan = std::make_shared<EchoPlan>();
     auto made = make_socket({{.kind = "icmp"}, CheckId{}, target}, Transport::icmp);
     if (!made) return std::nullopt;
-    SocketRun run(plan, target, 0);
+    Closer closer;
+    SocketRun run(plan, target, 0, closer);
     if (auto verdict = run.open(target, nullptr, *std::move(made))) return verdict;
     for (const auto end = monotonic_now() + kPatience; monotonic_now() < end;)
         if (auto verdict = run.on_event(0, EPOLLIN | EPOLLOUT)) return verdict;

@@ -55,6 +55,12 @@ public:
         return *this;
     }
 
+    ProbeRun& goodbye() {
+        const auto last = probe_->goodbye();
+        sent_ += last.request + last.close_notify;
+        return *this;
+    }
+
     // "ok: connected", "failed: ...", "unchecked: ..." or "undecided".
     [[nodiscard]] std::string result() const {
         if (!verdict_) return "undecided";
