@@ -8,6 +8,7 @@
 #include "ipvs/sync.hpp"
 #include "lvsd/firewall/firewall.hpp"
 #include "lvsd/model/late_binding.hpp"
+#include "lvsd/preflight/hidden_clients.hpp"
 #include "vrrp/vrrp.hpp"
 
 namespace lvs::preflight {
@@ -55,6 +56,8 @@ public:
         check_invalid();
         check_ftp();
         check_nat();
+        for (const auto& service : config_.services)
+            if (auto warning = hidden_clients_warning(service)) add(*std::move(warning));
         if (has_few_buckets(config_, facts_) && facts_.connections > 2 * facts_.buckets)
             add(fmt::format("the kernel's IPVS module has {} connections in {} buckets, so each packet searches long",
                             facts_.connections, facts_.buckets),
