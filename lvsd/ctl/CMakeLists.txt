@@ -9,7 +9,7 @@ lvs_library(lvs_ctl bus.cpp fetch.cpp terminal.cpp table.cpp cells.cpp status.cp
     events/past_time.cpp events/timeline.cpp)
 lvs_library(lvs_ctl_new config/first_config.cpp)
 target_link_libraries(lvs_ctl_new PUBLIC lvs_base)
-target_link_libraries(lvs_ctl PUBLIC lvs_ipvs lvs_state PRIVATE lvs_proxy_router Boost::json PkgConfig::SYSTEMD)
+target_link_libraries(lvs_ctl PUBLIC lvs_ipvs lvs_state PRIVATE lvs_netlink lvs_proxy_router Boost::json PkgConfig::SYSTEMD)
 
 # One file per group of commands; each has a table that main.cpp goes through.
 add_executable(lvsctl main.cpp outcome.cpp show.cpp watch.cpp apply.cpp draft.cpp remote.cpp change.cpp cluster.cpp config/config_check.cpp

@@ -9,7 +9,7 @@ target_link_libraries(lvs_runtime PUBLIC lvs_base Threads::Threads Boost::header
 # Apart from lvs_runtime, so that only its users link libnl.
 pkg_check_modules(LIBNL REQUIRED IMPORTED_TARGET libnl-3.0 libnl-route-3.0)
 lvs_apart(rtnetlink.cpp)  # likewise for libnl-route
-lvs_library(lvs_netlink netlink.cpp rtnetlink.cpp)
+lvs_library(lvs_netlink netlink.cpp reserved_name.cpp rtnetlink.cpp)
 target_link_libraries(lvs_netlink PUBLIC lvs_base PkgConfig::LIBNL)
 
 # For processes without privileges, which link nothing else of this folder.

@@ -2,7 +2,7 @@
 //
 // How others reach the warden of an lvsd that has ended (lvsd/warden/io/handoff.hpp). Header-only, for lvsctl.
 //
-// The warden accepts connections on an abstract SOCK_SEQPACKET socket, whose name follows from the path of lvsd's
+// The warden accepts connections on a reserved name (reserved_name.hpp), which follows from the path of lvsd's
 // private socket. Its first message is a sentence for people. While lvsd runs, nobody accepts.
 #pragma once
 
@@ -10,12 +10,13 @@
 
 #include "lvsd/base/hash.hpp"
 #include "lvsd/runtime/fd.hpp"
+#include "lvsd/runtime/reserved_name.hpp"
 #include "lvsd/runtime/socket_address.hpp"
 
 namespace lvs {
 
-[[nodiscard]] inline SocketAddress warden_address(const std::string& private_socket) {
-    return abstract_address("lvsd/warden/" + std::to_string(hash_of(private_socket)));
+[[nodiscard]] inline std::string warden_name(const std::string& private_socket) {
+    return "lvsd/warden/" + std::to_string(hash_of(private_socket));
 }
 
 struct WardenCall {
@@ -26,12 +27,14 @@ struct WardenCall {
 // Absent: no warden answers. Anybody can bind an abstract name, so only root and our own user are trusted.
 [[nodiscard]] inline std::optional<WardenCall> call_warden(const std::string& private_socket,
                                                            std::chrono::seconds timeout) {
+    const auto address = find_holder(warden_name(private_socket));
+    if (!address) return std::nullopt;
+
     Fd link(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0));
     const timeval limit{.tv_sec = timeout.count(), .tv_usec = 0};
     for (const int option : {SO_RCVTIMEO, SO_SNDTIMEO})
         (void)::setsockopt(link.get(), SOL_SOCKET, option, &limit, sizeof limit);
-    const auto address = warden_address(private_socket);
-    if (::connect(link.get(), address.get(), address.size) != 0 || !is_own_or_root(link.get())) return std::nullopt;
+    if (::connect(link.get(), address->get(), address->size) != 0 || !is_own_or_root(link.get())) return std::nullopt;
     std::array<char, 512> text{};
     const auto size = TEMP_FAILURE_RETRY(::recv(link.get(), text.data(), text.size(), 0));
     if (size <= 0) return std::nullopt;

@@ -3,7 +3,6 @@
 // The owner's side of the VrrpService: validates the configuration, maps router names to ids, and starts and stops the
 // threads. It never accesses a machine.
 #include <pthread.h>
-#include <sys/socket.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -13,7 +12,7 @@
 #include <thread>
 
 #include "lvsd/model/identity.hpp"
-#include "lvsd/runtime/socket_address.hpp"
+#include "lvsd/runtime/reserved_name.hpp"
 #include "vrrp/io/thread.hpp"
 
 namespace lvs::vrrp {
@@ -90,10 +89,10 @@ void VrrpService::Impl::assign_ids(const std::vector<model::VirtualRouter>& rout
 }
 
 Result<void> VrrpService::Impl::take_guard() {
-    guard = Fd(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-    const auto name = abstract_address("lvsd/vrrp");
-    if (!guard || ::bind(guard.get(), name.get(), name.size) != 0)
-        return fail_errno(errno, "vrrp: another lvsd runs in this network namespace");
+    auto reserved = reserve_name("lvsd/vrrp");
+    if (!reserved)
+        return std::unexpected(Error{reserved.error().code, "vrrp: another lvsd runs in this network namespace"});
+    guard = *std::move(reserved);
     return {};
 }
 

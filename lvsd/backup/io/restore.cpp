@@ -226,7 +226,8 @@ bool is_in_use(const Fd& state_dir, const Request& request) {
 
 Result<Summary> dry_run(Plan plan, Request request) {
     auto out = plan.summary;
-    if (is_in_use(open_without_waiting(plan.state_dir), request)) out.refusals.emplace_back(kStillRunning);
+    if (is_in_use(cluster::StateLockFile(plan.state_dir, cluster::StateLockFile::IfMissing::fail).fd(), request))
+        out.refusals.emplace_back(kStillRunning);
     auto guarded = plan;
     if (const auto allowed = compare_with_disk(guarded, request); !allowed)
         out.refusals.push_back(to_string(allowed.error()));
@@ -251,9 +252,9 @@ Result<Summary> dry_run(Plan plan, Request request) {
 Result<Summary> carry_out(Plan plan, const Entries& entries, const Request& request) {
     StagedFiles staged(entries);
     if (const auto made = staged.make_folder(plan.state_dir, 0750); !made) return std::unexpected(made.error());
-    const auto lock = open_without_waiting(plan.state_dir);
-    if (!lock) return fail_errno(errno, "run this as root; cannot open " + plan.state_dir);
-    if (is_in_use(lock, request)) return refusal(kStillRunning);
+    const cluster::StateLockFile lock(plan.state_dir, cluster::StateLockFile::IfMissing::temporary);
+    if (!lock.fd()) return fail_errno(errno, "run this as root; cannot open " + plan.state_dir);
+    if (is_in_use(lock.fd(), request)) return refusal(kStillRunning);
     const auto former = compare_with_disk(plan, request);
     if (!former) return std::unexpected(former.error());
     auto done = stage(plan, *former, request.user, staged);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/cluster/io/store_files.hpp"
 
+#include <fcntl.h>
 #include <fmt/core.h>
 #include <sys/stat.h>
 
@@ -46,6 +47,20 @@ Result<std::string> move_foreign_store(const std::string& state_dir) {
 
 std::string blob_name(std::uint64_t checksum) {
     return fmt::format("{:016x}", checksum);
+}
+
+StateLockFile::StateLockFile(const std::string& state_dir, IfMissing if_missing) : path_(state_dir + "/lock") {
+    constexpr int kFlags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
+    if (if_missing != IfMissing::fail) {
+        fd_ = Fd(::open(path_.c_str(), kFlags | O_CREAT | O_EXCL, 0600));
+        is_temporary_ = fd_ && if_missing == IfMissing::temporary;
+        if (fd_ || errno != EEXIST) return;
+    }
+    fd_ = Fd(::open(path_.c_str(), kFlags));
+}
+
+StateLockFile::~StateLockFile() {
+    if (is_temporary_) ::unlink(path_.c_str());
 }
 
 std::string restore_mark(const std::string& state_dir) {

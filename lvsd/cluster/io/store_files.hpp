@@ -8,11 +8,30 @@
 #include <set>
 
 #include "lvsd/cluster/store.hpp"
+#include "lvsd/runtime/fd.hpp"
 
 namespace lvs::cluster {
 
 inline constexpr std::array kIndexes{"index", "index.copy"};
 [[nodiscard]] std::string blob_name(std::uint64_t checksum);
+
+// The file on which lvsd holds a shared flock(2), and `lvsctl restore` an exclusive one. Any reader of a file or a
+// directory can lock it, so only the owner may read this one.
+class StateLockFile {
+public:
+    // With `temporary`, the destructor removes a file that the constructor has made.
+    enum class IfMissing : std::uint8_t { fail, create, temporary };
+
+    StateLockFile(const std::string& state_dir, IfMissing if_missing);
+    ~StateLockFile();
+    // It is empty if the constructor has failed, and has left the reason in errno.
+    [[nodiscard]] const Fd& fd() const { return fd_; }
+
+private:
+    std::string path_;
+    Fd fd_;
+    bool is_temporary_ = false;
+};
 
 // This file exists while `lvsctl restore` has replaced only some of the files. lvsd does not start then.
 [[nodiscard]] std::string restore_mark(const std::string& state_dir);

@@ -110,8 +110,8 @@ void MainLoop::report_restore() {
 Result<void> MainLoop::open_bus(const model::Config& config) {
     if (auto made = make_folder(std::filesystem::path(options_.socket_path).parent_path(), 0755); !made) return made;
     if (auto made = make_folder(options_.state_dir, 0755); !made) return made;
-    state_lock_ = open_without_waiting(options_.state_dir);
-    if (::flock(state_lock_.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    state_lock_.emplace(options_.state_dir, cluster::StateLockFile::IfMissing::create);
+    if (::flock(state_lock_->fd().get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)
         return fail(std::errc::device_or_resource_busy, "`lvsctl restore` is writing " + options_.state_dir);
     if (cluster::has_unfinished_restore(options_.state_dir))
         return fail(std::errc::operation_in_progress, "`lvsctl restore` was interrupted; run it again with --force");

@@ -7,6 +7,7 @@
 
 #include <optional>
 
+#include "lvsd/cluster/io/store_files.hpp"
 #include "lvsd/director/director.hpp"
 #include "lvsd/director/io/address_io.hpp"
 #include "lvsd/director/io/client_io.hpp"
@@ -59,7 +60,7 @@ private:
 
     asio::io_context& io_;
     Options options_;
-    Fd state_lock_;  // `lvsctl restore` needs the state directory for itself
+    std::optional<cluster::StateLockFile> state_lock_;  // `lvsctl restore` needs the state directory for itself
     asio::steady_timer timer_;
     asio::signal_set signals_;
     bool is_awake_ = false;     // a turn is planned

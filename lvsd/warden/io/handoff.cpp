@@ -42,15 +42,6 @@ Result<checkers::Results> copy_results(Fd file) {
     return copy;
 }
 
-Result<Fd> open_control_socket(const std::string& private_socket) {
-    Fd control_socket(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-    const auto name = warden_address(private_socket);
-    if (control_socket && ::bind(control_socket.get(), name.get(), name.size) == 0 &&
-        ::listen(control_socket.get(), SOMAXCONN) == 0)
-        return control_socket;
-    return fail_errno(errno, "make the warden's socket");
-}
-
 // The warden needs no trackers, because it keeps the priorities as they are.
 model::Config routers_of(const model::Config& config) {
     model::Config out;
@@ -141,8 +132,8 @@ void HandoffStore::send_to_warden(std::uint8_t message) {
 Result<Descriptors> HandoffStore::make_handoff(const model::Config& config, const std::map<Endpoint, Fd>& listeners,
                                                std::string_view state) {
     if (!control_socket_) {
-        auto control_socket = open_control_socket(private_socket_);
-        if (!control_socket) return std::unexpected(control_socket.error());
+        auto control_socket = reserve_name(warden_name(private_socket_));
+        if (!control_socket) return std::unexpected(Error{control_socket.error().code, "make the warden's socket"});
         control_socket_ = *std::move(control_socket);
     }
     auto text = file_with(config::print_brief(routers_of(config), {}).append(kStateFollows).append(state));

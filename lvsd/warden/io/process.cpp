@@ -13,6 +13,7 @@
 #include "lvsd/base/log.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/runtime/fd_link.hpp"
+#include "lvsd/runtime/reserved_name.hpp"
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/warden/io/interim_vrrp.hpp"
 
@@ -22,15 +23,9 @@ namespace {
 constexpr int kLinkToLvsd = 3;  // see Supervisor
 constexpr Duration kSuccessorPoll = std::chrono::milliseconds(50);
 
-// `parent` may still listen for a moment while it dies.
+// `parent` may still hold the name while it dies. The warden gets another parent only after that.
 bool has_successor(const WardenConfig& config, pid_t parent) {
-    const auto name = claim_name(config);
-    const auto socket = claim_socket();
-    ucred listener{};
-    socklen_t size = sizeof listener;
-    return ::connect(socket.get(), name.get(), name.size) == 0 &&
-           ::getsockopt(socket.get(), SOL_SOCKET, SO_PEERCRED, &listener, &size) == 0 && listener.uid == ::geteuid() &&
-           listener.pid != parent;
+    return ::getppid() != parent && find_holder(claim_name(config));
 }
 
 bool withdraw(const WardenConfig& config, const std::string& why) {
@@ -100,16 +95,12 @@ void detach() {
 
 }  // namespace
 
-SocketAddress claim_name(const WardenConfig& config) {
-    return abstract_address(fmt::format("lvsd-warden-{}", config.table));
-}
-
-Fd claim_socket() {
-    return Fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+std::string claim_name(const WardenConfig& config) {
+    return fmt::format("lvsd-warden-{}", config.table);
 }
 
 bool clear_routes(const WardenConfig& config) {
-    if (config.table == 0 || has_successor(config, -1)) return true;
+    if (config.table == 0 || find_holder(claim_name(config))) return true;
     const auto routes = announce::read_export_routes(config.table);
     return (routes && routes->empty()) || withdraw(config, "lvsd and its warden have ended");
 }

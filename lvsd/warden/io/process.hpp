@@ -6,8 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "lvsd/runtime/fd.hpp"
-#include "lvsd/runtime/socket_address.hpp"
 #include "lvsd/warden/warden.hpp"
 
 namespace lvs::warden {
@@ -19,8 +17,7 @@ namespace lvs::warden {
 // Returns false, and logs why, if that fails.
 [[nodiscard]] bool clear_routes(const WardenConfig& config);
 
-// The abstract socket on which a running lvsd listens, and an unconnected socket for it.
-[[nodiscard]] SocketAddress claim_name(const WardenConfig& config);
-[[nodiscard]] Fd claim_socket();
+// The name that a running lvsd reserves while it uses the routing table.
+[[nodiscard]] std::string claim_name(const WardenConfig& config);
 
 }  // namespace lvs::warden

@@ -379,8 +379,9 @@ def test_a_removed_certificate_is_used_until_a_reload(director, with_certificate
 
 
 def test_routers_that_cannot_start_raise_an_alert(director):
-    with director.node.in_namespace(lambda: socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)) as other_lvsd:
+    with director.node.in_namespace(lambda: socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)) as other_lvsd:
         other_lvsd.bind("\0lvsd/vrrp")
+        other_lvsd.listen()
         director.accept(service() + config(150))
         wait_for(lambda: "another lvsd runs" in director.screen(), 20, "the alert")
     assert ctl(director, "apply").returncode == 0

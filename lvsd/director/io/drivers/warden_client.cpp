@@ -2,9 +2,9 @@
 #include "lvsd/director/io/drivers/warden_client.hpp"
 
 #include <fmt/core.h>
-#include <sys/socket.h>
 
 #include "lvsd/base/messages.hpp"
+#include "lvsd/runtime/reserved_name.hpp"
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/warden/io/process.hpp"
 
@@ -68,11 +68,13 @@ void Warden::forward_handoff() {
 
 void Warden::claim() {
     if (config_->table == 0) return;
-    const auto name = warden::claim_name(*config_);
-    claim_ = warden::claim_socket();
-    if (::bind(claim_.get(), name.get(), name.size) == 0 && ::listen(claim_.get(), SOMAXCONN) == 0) return;
-    const Error error{{errno, std::generic_category()},
-                      fmt::format("take over routing table {} from the last lvsd", config_->table)};
+    auto claim = reserve_name(warden::claim_name(*config_));
+    if (claim) {
+        claim_ = *std::move(claim);
+        return;
+    }
+
+    const Error error{claim.error().code, fmt::format("take over routing table {} from the last lvsd", config_->table)};
     claim_failure_ = to_string(error) + "; does another lvsd run?";
     callbacks_.emit(events::daemon_event(ev::announce_failed, Level::error, claim_failure_));
 }
