@@ -215,6 +215,10 @@ bool Engine::is_master(std::string_view router, Family family) const {
     return found != impl_->roles.end() && found->second;
 }
 
+bool Engine::is_master(std::string_view router) const {
+    return is_master(router, Family::ipv4) || is_master(router, Family::ipv6);
+}
+
 const ServiceStatus* Engine::service(std::string_view name) const {
     const auto found = impl_->by_name.find(name);
     return found == impl_->by_name.end() ? nullptr : &found->second->status;

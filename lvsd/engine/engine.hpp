@@ -470,6 +470,7 @@ public:
     [[nodiscard]] bool binds_late() const;  // a service with routes has an entry in desired()
     [[nodiscard]] const model::Config& config() const;
     [[nodiscard]] bool is_master(std::string_view router, Family family) const;
+    [[nodiscard]] bool is_master(std::string_view router) const;              // in at least one family
     [[nodiscard]] const ServiceStatus* service(std::string_view name) const;  // null: it is not configured
     [[nodiscard]] bool has_server(const ServerId& server) const;              // in the configuration
     [[nodiscard]] std::vector<KnownService> known_services() const;           // for restore()

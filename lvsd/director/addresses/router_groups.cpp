@@ -2,6 +2,7 @@
 #include "lvsd/director/addresses/router_groups.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <set>
 #include <utility>
@@ -31,11 +32,14 @@ RouterGroup::Election election_in(const model::VirtualRouter& router, Family fam
             router.preempt};
 }
 
-void add_pools(RouterGroup& group, const model::VirtualService& service) {
+std::vector<RouterGroup::Pool> group_pools_of(const model::VirtualService& service) {
     const auto key = ipvs::to_string(std::ranges::min(engine::service_keys(service)));
-    if (service.runs_on(model::Planes::layer4)) return group.pools.push_back({hash_of(key), service.name, 0});
+    if (service.runs_on(model::Planes::layer4)) return {{hash_of(key), service.name, 0}};
+
+    std::vector<RouterGroup::Pool> pools;
     for (std::size_t i = 0; i < service.pools.size(); ++i)
-        group.pools.push_back({hash_of(key + " " + service.pools[i].name), service.name, i});
+        pools.push_back({hash_of(key + " " + service.pools[i].name), service.name, i});
+    return pools;
 }
 
 model::Health health_in_pool(const engine::ServerStatus& server, std::size_t pool) {
@@ -80,20 +84,27 @@ std::pair<model::Health, Duration> judge_pool(const RouterGroup::Pool& pool, con
 
 }  // namespace
 
-// If no router has an address of the service, as with a firewall mark, any router may bring its clients.
-std::vector<std::string> holders_of(const model::Config& config, const model::VirtualService& service) {
-    if (service.active == model::Active::master) return {service.router};
-    std::vector<std::string> out, all;
-    const auto addresses = addresses_of(service);
+ServiceRouters::ServiceRouters(const model::Config& config) {
     for (const auto& router : config.routers) {
-        const auto is_ours = [&addresses](const Prefix& each) {
-            return std::ranges::count(addresses, each.address, &Endpoint::address) != 0;
-        };
-        all.push_back(router.name);
-        if (std::ranges::any_of(router.addresses, is_ours) || std::ranges::any_of(router.excluded, is_ours))
-            out.push_back(router.name);
+        all_.push_back(router.name);
+        for (const auto* list : {&router.addresses, &router.excluded})
+            for (const auto& each : *list)
+                by_address_[each.address].insert(router.name);
     }
-    return out.empty() && service.announce == model::Announce::never ? all : out;
+}
+
+std::vector<std::string> ServiceRouters::of(const model::VirtualService& service) const {
+    if (service.active == model::Active::master) return {service.router};
+
+    std::set<std::string> holders;
+    for (const auto& each : addresses_of(service)) {
+        const auto found = by_address_.find(each.address);
+        if (found != by_address_.end()) holders.insert(found->second.begin(), found->second.end());
+    }
+
+    // If no router has an address of the service, as with a firewall mark, any router may bring its clients.
+    if (holders.empty() && service.announce == model::Announce::never) return all_;
+    return {holders.begin(), holders.end()};
 }
 
 std::vector<RouterGroup> router_groups_of(const model::Config& config) {
@@ -107,10 +118,14 @@ std::vector<RouterGroup> router_groups_of(const model::Config& config) {
         for (const auto family : {Family::ipv4, Family::ipv6})
             if (has_election(router, family)) out[places[router.name]].elections.push_back(election_in(router, family));
     }
+    const ServiceRouters routers(config);
     for (const auto& service : config.services) {
-        std::set<std::size_t> done;
-        for (const auto& name : holders_of(config, service))
-            if (places.contains(name) && done.insert(places[name]).second) add_pools(out[places[name]], service);
+        const auto pools = group_pools_of(service);
+        std::set<std::size_t> groups;
+        for (const auto& name : routers.of(service))
+            if (const auto place = places.find(name); place != places.end()) groups.insert(place->second);
+        for (const auto group : groups)
+            std::ranges::copy(pools, std::back_inserter(out[group].pools));
     }
     std::erase_if(out, [](const RouterGroup& group) { return group.elections.empty(); });
     std::multiset<std::uint64_t> ids;

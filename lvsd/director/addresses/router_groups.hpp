@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -12,8 +13,18 @@
 
 namespace lvs::director {
 
-// The names of the routers that bring the clients of a service.
-[[nodiscard]] std::vector<std::string> holders_of(const model::Config& config, const model::VirtualService& service);
+// Finds the routers that bring the clients of a service. It is an index of one configuration.
+class ServiceRouters {
+public:
+    explicit ServiceRouters(const model::Config& config);
+
+    // Returns their names, each once.
+    [[nodiscard]] std::vector<std::string> of(const model::VirtualService& service) const;
+
+private:
+    std::vector<std::string> all_;
+    std::map<IpAddress, std::set<std::string>> by_address_;
+};
 
 // A sync group, or a router that has none. Both lists have the same order on all directors.
 struct RouterGroup {

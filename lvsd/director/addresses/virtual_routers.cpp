@@ -123,8 +123,7 @@ void VirtualRouters::run(Time now, const Call& call, const dbus::OverrideRouter&
     const bool verifies = command.action == dbus::RouterAction::switchover;
     if (const auto why = mastership_.objection_to_switchover(); verifies && !why.empty())
         return out_.refuse(call.id, ErrorName::guarded, "this director stays master: " + why);
-    const bool is_master =
-        engine_.is_master(command.router, Family::ipv4) || engine_.is_master(command.router, Family::ipv6);
+    const bool is_master = engine_.is_master(command.router);
     if (verifies || (command.action == dbus::RouterAction::failover && is_master)) {
         out_.add(SendConnections{call.id, verifies});
         sending_.emplace(call.id, Waiting{call.id, {command.router, dbus::RouterAction::failover}, call.caller.user});

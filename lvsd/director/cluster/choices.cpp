@@ -46,6 +46,7 @@ bool takes_out(const engine::Overrides& overrides) {
 void Choices::configure(const model::Config& config) {
     auto before = std::exchange(services_, {});
     keys_.clear();
+    const ServiceRouters routers(config);
     for (const auto& service : config.services) {
         if (service.select != model::Select::one) continue;
         const auto keys = engine::service_keys(service);
@@ -53,7 +54,7 @@ void Choices::configure(const model::Config& config) {
         const auto id = hash_of(ipvs::to_string(std::ranges::min(keys)));
         auto& entry = services_[id] = before[id];
         entry.name = service.name;
-        entry.routers = holders_of(config, service);
+        entry.routers = routers.of(service);
     }
 }
 
@@ -123,9 +124,7 @@ void Choices::update(Time now, engine::Engine& engine, const RemoteChoices& remo
     bool has_all = true;
     for (auto& [id, service] : services_) {
         const auto& status = *engine.service(service.name);
-        const auto is_master = [&engine](const std::string& router) {
-            return engine.is_master(router, Family::ipv4) || engine.is_master(router, Family::ipv6);
-        };
+        const auto is_master = [&engine](const std::string& router) { return engine.is_master(router); };
         const bool holds = service.routers.empty() ? serves : std::ranges::any_of(service.routers, is_master);
         const auto* other = find_choice(remote, id);
         const bool is_intruder = update_intruder(now, service, holds, other);

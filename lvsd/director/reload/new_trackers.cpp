@@ -12,24 +12,25 @@
 namespace lvs::director {
 namespace {
 
-bool is_master_of(const engine::Engine& engine, const std::string& router) {
-    return engine.is_master(router, Family::ipv4) || engine.is_master(router, Family::ipv6);
+// By router: its sync group, as the name of the group's first router. A router without a group has its own name.
+std::map<std::string, std::string> group_names(const model::Config& config) {
+    std::map<std::string, std::string> names;
+    for (const auto& router : config.routers)
+        names[router.name] = router.name;
+    for (const auto& group : config.sync_groups)
+        for (const auto& router : group.routers)
+            names[router] = group.routers.front();
+    return names;
 }
 
-// By router: the names of the trackers that it cannot be master without.
-std::map<std::string, std::set<std::string>> vital_trackers(const model::Config& config) {
-    std::map<std::string, std::set<std::string>> out;
+// By tracker: the groups that cannot be master without it.
+std::map<std::string, std::set<std::string>> dependent_groups(const model::Config& config) {
+    const auto names = group_names(config);
+    std::map<std::string, std::set<std::string>> groups;
     for (const auto& router : config.routers)
         for (const auto& track : router.track)
-            if (track.weight == 0) out[router.name].insert(track.tracker);
-    for (const auto& group : config.sync_groups) {
-        std::set<std::string> all;
-        for (const auto& router : group.routers)
-            all.merge(out[router]);
-        for (const auto& router : group.routers)
-            out[router] = all;
-    }
-    return out;
+            if (track.weight == 0) groups[track.tracker].insert(names.at(router.name));
+    return groups;
 }
 
 bool runs_as_before(const model::Tracker& tracker, const model::Config& before, const model::Config& next) {
@@ -37,12 +38,6 @@ bool runs_as_before(const model::Tracker& tracker, const model::Config& before, 
                                                        before.global.script_sandbox != next.global.script_sandbox))
         return false;
     return std::ranges::count(before.trackers, tracker) != 0;
-}
-
-bool are_grouped(const model::Config& config, const std::string& one, const std::string& other) {
-    return one != other && std::ranges::any_of(config.sync_groups, [&](const auto& group) {
-               return std::ranges::count(group.routers, one) != 0 && std::ranges::count(group.routers, other) != 0;
-           });
 }
 
 // The interface and the sources of a router, as trackers without a name. The unspecified address means any source.
@@ -61,45 +56,83 @@ std::vector<model::Tracker> needs_of(const model::VirtualRouter& router) {
 }  // namespace
 
 NewTrackers::NewTrackers(const engine::Engine& engine, const model::Config& next) : others_{.global = next.global} {
+    const auto groups = groups_of(engine, next);
+    try_trackers(groups, engine, next);
+    for (const auto& [name, group] : groups)
+        try_members(group, engine);
+}
+
+NewTrackers::Groups NewTrackers::groups_of(const engine::Engine& engine, const model::Config& next) {
     const auto& before = engine.config();
     const auto predecessors = model::predecessors(identities_of(before.routers), identities_of(next.routers));
-    const auto former = [&](std::size_t i) { return predecessors[i] ? before.routers[*predecessors[i]].name : ""; };
-    auto had = vital_trackers(before), has = vital_trackers(next);
-    auto id = TrackerChecks::kFirstId;
-    for (const auto& tracker : next.trackers) {
-        const bool is_same = runs_as_before(tracker, before, next);
-        Tried tried{tracker};
-        for (std::size_t i = 0; i < next.routers.size(); ++i) {
-            const auto& name = next.routers[i].name;
-            if (!has[name].contains(tracker.name)) continue;
-            if (!is_same || !had[former(i)].contains(tracker.name))
-                tried.routers[name] = is_master_of(engine, former(i));
-        }
-        if (!tried.routers.empty()) begin(model::CheckId{id++}, std::move(tried), engine);
-    }
-    // A master also depends on the other routers of its sync group.
+    const auto former_names = group_names(before);
+    const auto names = group_names(next);
+
+    Groups groups;
     for (std::size_t i = 0; i < next.routers.size(); ++i) {
-        const auto& router = next.routers[i];
-        std::map<std::string, bool> masters;
-        bool joins = false;
-        for (std::size_t other = 0; other < next.routers.size(); ++other) {
-            const auto& name = next.routers[other].name;
-            if (!are_grouped(next, router.name, name) || !is_master_of(engine, former(other))) continue;
-            masters[name] = true;
-            joins |= !are_grouped(before, former(i), former(other));
+        Member member{.router = &next.routers[i]};
+        if (predecessors[i]) {
+            member.former = &before.routers[*predecessors[i]];
+            member.former_group = former_names.at(member.former->name);
+            member.is_master = engine.is_master(member.former->name);
         }
-        if (masters.empty()) continue;
-        if (joins && predecessors[i] && !is_master_of(engine, former(i)))
-            tried_[model::CheckId{id++}] = {
-                {}, masters, model::TrackerResult{false, router.name + " is not master here"}};
-        else if (!predecessors[i] || needs_of(before.routers[*predecessors[i]]) != needs_of(router))
-            for (const auto& need : needs_of(router))
-                begin(model::CheckId{id++}, {need, masters}, engine);
+        groups[names.at(member.router->name)].push_back(member);
+    }
+    return groups;
+}
+
+// A tracker is new for a router if it has changed, or if the router's former group did not depend on it.
+void NewTrackers::try_trackers(const Groups& groups, const engine::Engine& engine, const model::Config& next) {
+    auto former_dependents = dependent_groups(engine.config());
+    auto dependents = dependent_groups(next);
+
+    for (const auto& tracker : next.trackers) {
+        const bool is_same = runs_as_before(tracker, engine.config(), next);
+        const auto& former_groups = former_dependents[tracker.name];
+
+        Tried tried{tracker};
+        for (const auto& group : dependents[tracker.name])
+            for (const auto& member : groups.at(group))
+                if (!is_same || !former_groups.contains(member.former_group))
+                    tried.routers[member.router->name] = member.is_master;
+        if (!tried.routers.empty()) begin(std::move(tried), engine);
     }
 }
 
+// A master also depends on the other routers of its sync group. The masters would all fail together, so a fault names one.
+void NewTrackers::try_members(const std::vector<Member>& group, const engine::Engine& engine) {
+    std::vector<std::string> masters;
+    std::set<std::string> former_groups_of_masters;
+    for (const auto& member : group) {
+        if (!member.is_master) continue;
+        masters.push_back(member.router->name);
+        former_groups_of_masters.insert(member.former_group);
+    }
+
+    for (const auto& member : group) {
+        const auto& name = member.router->name;
+        const auto other_master = std::ranges::find_if(masters, [&name](const auto& each) { return each != name; });
+        if (other_master == masters.end()) continue;
+        const std::map<std::string, bool> at_risk{{*other_master, true}};
+
+        const bool is_new = member.former == nullptr;
+        const bool joins_a_master = former_groups_of_masters != std::set{member.former_group};
+        if (!is_new && !member.is_master && joins_a_master) {
+            tried_.emplace(next_id(), Tried{{}, at_risk, model::TrackerResult{false, name + " is not master here"}});
+        } else if (is_new || needs_of(*member.former) != needs_of(*member.router)) {
+            for (const auto& need : needs_of(*member.router))
+                begin({need, at_risk}, engine);
+        }
+    }
+}
+
+model::CheckId NewTrackers::next_id() const {
+    return model::CheckId{TrackerChecks::kFirstId + static_cast<std::uint32_t>(tried_.size())};
+}
+
 // The engine's plan knows which services would lack their quorum. Nobody knows the future of a new router or service.
-void NewTrackers::begin(model::CheckId id, Tried tried, const engine::Engine& engine) {
+void NewTrackers::begin(Tried tried, const engine::Engine& engine) {
+    const auto id = next_id();
     const auto& tracker = tried.tracker;
     if (tracker.kind == model::TrackerKind::service) {
         const auto* service = engine.service(tracker.target);
@@ -107,7 +140,7 @@ void NewTrackers::begin(model::CheckId id, Tried tried, const engine::Engine& en
         tried.result = model::TrackerResult{.good = service->has_quorum};
     } else if (tracker.kind == model::TrackerKind::router) {
         if (std::ranges::count(engine.config().routers, tracker.target, &model::VirtualRouter::name) == 0) return;
-        tried.result = {is_master_of(engine, tracker.target), "this director is not master of " + tracker.target};
+        tried.result = {engine.is_master(tracker.target), "this director is not master of " + tracker.target};
     } else if (tracker.kind == model::TrackerKind::check) {
         checks_.push_back(TrackerChecks::check_of(tracker, id));
     } else {

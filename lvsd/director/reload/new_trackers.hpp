@@ -35,7 +35,20 @@ private:
         std::map<std::string, bool> routers{};  // by name: this director is its master now
         std::optional<model::TrackerResult> result{};
     };
-    void begin(model::CheckId id, Tried tried, const engine::Engine& engine);
+    struct Member {  // a router of the new configuration
+        const model::VirtualRouter* router = nullptr;
+        const model::VirtualRouter* former = nullptr;  // null: the router is new
+        std::string former_group{};                    // empty: the router is new
+        bool is_master = false;
+    };
+    // The sync groups, each under the name of its first router. A router without a group is a group of its own.
+    using Groups = std::map<std::string, std::vector<Member>>;
+
+    [[nodiscard]] static Groups groups_of(const engine::Engine& engine, const model::Config& next);
+    void try_trackers(const Groups& groups, const engine::Engine& engine, const model::Config& next);
+    void try_members(const std::vector<Member>& group, const engine::Engine& engine);
+    void begin(Tried tried, const engine::Engine& engine);
+    [[nodiscard]] model::CheckId next_id() const;
 
     std::map<model::CheckId, Tried> tried_;
     std::vector<engine::CheckWanted> checks_;

@@ -347,7 +347,7 @@ bool Rollouts::accept(Time now, Reload& reload) {
                        .lineage = head != nullptr ? head->revision.lineage : cluster::Lineage(),
                        .cannot_write = !reload.candidate->disk.error.empty()};
     for (const auto& router : engine_.config().routers)
-        vote.masters += engine_.is_master(router.name, Family::ipv4) || engine_.is_master(router.name, Family::ipv6);
+        vote.masters += engine_.is_master(router.name);
     vote.notes = notes_on(reload);
     cluster_.replica().send(reload.part.coordinator, std::move(vote));
     cluster_.set_replaceable(reload.role == Reload::Role::coordinator ? config_.files().texts : reload.part.former);

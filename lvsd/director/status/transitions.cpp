@@ -52,15 +52,26 @@ void Transitions::configure_routers(const model::Config& config, Notified& next)
         for (const auto family : {Family::ipv4, Family::ipv6})
             if (has_election(each, family))
                 router.families[family] = predecessors[i] ? former[former_name].families[family] : Standing::unknown;
-        router.group = {each.name};
+        router.group = each.name;
         router.priority = each.priority.value();
         router.effective_priority = former[former_name].effective_priority;
         router.has_program = !each.notify.empty() || !config.notify.command.empty();
         if (router.has_program) next["router " + each.name] = last_word(notified_.value, "router " + former_name);
     }
-    for (const auto& group : config.sync_groups)
-        for (const auto& name : group.routers)
-            routers_[name].group = group.routers;
+
+    groups_.clear();
+    for (const auto& group : config.sync_groups) {
+        for (const auto& name : group.routers) {
+            routers_[name].group = group.routers.front();
+            groups_[group.routers.front()].members.push_back(name);
+        }
+    }
+    for (const auto& [name, router] : routers_) {
+        auto& group = groups_[router.group];
+        if (group.members.empty()) group.members = {name};
+        for (const auto& [family, standing] : router.families)
+            ++group.counts[standing];
+    }
 }
 
 bool Transitions::replace_word(const std::string& object, std::string_view word) {
@@ -85,21 +96,31 @@ void Transitions::mark(engine::Changes& changes) {
 
 // ---- routers ----------------------------------------------------------------------------------------------
 
+Transitions::GroupState Transitions::Group::state() const {
+    const auto any_is = [this](Standing standing) { return counts.contains(standing) && counts.at(standing) > 0; };
+    if (any_is(Standing::fault)) return GroupState::fault;
+    return any_is(Standing::unknown) || any_is(Standing::stopped) ? GroupState::open : GroupState::settled;
+}
+
+void Transitions::set_standing(Router& router, Family family, Standing standing) {
+    auto& counts = groups_.at(router.group).counts;
+    --counts[router.families.at(family)];
+    ++counts[standing];
+    router.families.at(family) = standing;
+}
+
 bool Transitions::has(const std::string& name, Standing standing) const {
     return std::ranges::any_of(routers_.at(name).families,
                                [standing](const auto& each) { return each.second == standing; });
 }
 
 std::string_view Transitions::word_for(const std::string& name) const {
-    const auto group_has = [&](Standing standing) {
-        return std::ranges::any_of(routers_.at(name).group, [&](const auto& member) { return has(member, standing); });
-    };
+    const auto group = groups_.at(routers_.at(name).group).state();
     if (has(name, Standing::master)) return "MASTER";
     if (has(name, Standing::stopped)) return "STOP";
-    if (group_has(Standing::fault)) return "FAULT";
-    // The rest of the group may yet report a fault, or is stopping. A former master does not wait for that.
-    const bool is_open = group_has(Standing::unknown) || group_has(Standing::stopped);
-    if (is_open && last_word(notified_.value, "router " + name) != "MASTER") return "";
+    if (group == GroupState::fault) return "FAULT";
+    // A former master does not wait for the rest of the group.
+    if (group == GroupState::open && last_word(notified_.value, "router " + name) != "MASTER") return "";
     return has(name, Standing::backup) ? "BACKUP" : "";
 }
 
@@ -115,7 +136,12 @@ std::string_view Transitions::advance(const std::string& name) {
 }
 
 void Transitions::advance_group(const std::string& name, Events& out) {
-    for (const auto& member : routers_.at(name).group) {
+    // The other members depend on this router only through the state of the group.
+    auto& group = groups_.at(routers_.at(name).group);
+    const auto affected = group.advanced == group.state() ? std::vector{name} : group.members;
+    group.advanced = group.state();
+
+    for (const auto& member : affected) {
         const std::string word(advance(member));
         if (word.empty()) continue;
         const auto& router = routers_.at(member);
@@ -141,11 +167,10 @@ Transitions::Events Transitions::on_event(const vrrp::Event& event, events::Even
         out.front().details.emplace_back("transition", "STOP");
     if (event.is_of_removed || found == routers_.end() || !found->second.families.contains(event.family)) return out;
     auto& router = found->second;
-    auto& standing = router.families[event.family];
+    auto standing = event.to == vrrp::State::master ? Standing::master : Standing::backup;
     if (event.to == vrrp::State::initialize)
         standing = event.reason == vrrp::Reason::stopped ? Standing::stopped : Standing::fault;
-    else
-        standing = event.to == vrrp::State::master ? Standing::master : Standing::backup;
+    set_standing(router, event.family, standing);
     router.effective_priority = event.priority;
     router.has_resumed = event.reason == vrrp::Reason::resumed;
     if (const auto word = advance(event.router); !word.empty()) {
@@ -160,9 +185,9 @@ Transitions::Events Transitions::on_role(const std::string& name, Family family,
     Events out;
     const auto found = routers_.find(name);
     if (found == routers_.end() || !found->second.families.contains(family)) return out;
-    auto& standing = found->second.families[family];
+    const auto standing = found->second.families[family];
     if (standing == Standing::unknown || is_master == (standing == Standing::master)) return out;
-    standing = is_master ? Standing::master : Standing::backup;
+    set_standing(found->second, family, is_master ? Standing::master : Standing::backup);
     advance_group(name, out);
     return out;
 }
@@ -172,7 +197,7 @@ Transitions::Events Transitions::on_stop() {
     for (auto& [name, router] : routers_) {
         if (!has(name, Standing::fault)) continue;
         for (auto& [family, standing] : router.families)
-            if (standing == Standing::fault) standing = Standing::stopped;
+            if (standing == Standing::fault) set_standing(router, family, Standing::stopped);
         advance_group(name, out);
     }
     return out;

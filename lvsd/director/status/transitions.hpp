@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -42,11 +43,23 @@ private:
     enum class Standing : std::uint8_t { unknown, backup, master, fault, stopped };
     struct Router {
         std::map<Family, Standing> families;
-        std::vector<std::string> group;  // with itself
+        std::string group;  // its key in `groups_`
         std::uint8_t priority = 0, effective_priority = 0;
         bool has_program = false;
         bool has_resumed = false;  // by its last event
     };
+    enum class GroupState : std::uint8_t {
+        settled,
+        open,  // a member may yet report a fault, or is stopping
+        fault
+    };
+    struct Group {  // a sync group, or a router that has none
+        std::vector<std::string> members;
+        std::map<Standing, std::size_t> counts;  // how many families of its members have each standing
+        std::optional<GroupState> advanced;      // the state in which all members have last been advanced
+        [[nodiscard]] GroupState state() const;
+    };
+    void set_standing(Router& router, Family family, Standing standing);
     void configure_routers(const model::Config& config, Notified& next);
     [[nodiscard]] bool has(const std::string& name, Standing standing) const;
     [[nodiscard]] std::string_view word_for(const std::string& name) const;  // empty: not known yet
@@ -55,6 +68,7 @@ private:
     [[nodiscard]] bool replace_word(const std::string& object, std::string_view word);
 
     std::map<std::string, Router> routers_;
+    std::map<std::string, Group> groups_;  // by the name of the first member
     std::vector<model::RouterIdentity> identities_;
     std::set<std::string> services_;  // only services with a program
     Versioned<Notified> notified_;

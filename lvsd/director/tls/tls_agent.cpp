@@ -46,9 +46,7 @@ void TlsAgent::run(Time now, const Call& call, const dbus::RenewCertificates& co
 void TlsAgent::update(Time now, const Observed& observed, bool has_rollout) {
     auto& replica = cluster_.replica();
     const auto& config = engine_.config();
-    const auto is_master = [this](const model::VirtualRouter& router) {
-        return engine_.is_master(router.name, Family::ipv4) || engine_.is_master(router.name, Family::ipv6);
-    };
+    const auto is_master = [this](const model::VirtualRouter& router) { return engine_.is_master(router.name); };
     // Few configurations need the roles, and there can be a thousand routers.
     const bool is_any_master =
         !config.acme.accept_terms || config.routers.empty() || std::ranges::any_of(config.routers, is_master);

@@ -2,11 +2,11 @@
 #include "lvsd/director/io/drivers/obstacle_watch.hpp"
 
 #include <algorithm>
-#include <ctime>
 #include <utility>
 
 #include "lvsd/firewall/io/nftables.hpp"
 #include "lvsd/preflight/io/network.hpp"
+#include "lvsd/runtime/cpu_time.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::director {
@@ -23,7 +23,7 @@ class ObstacleWatch::Searcher {
 public:
     // `may_repeat`: the ways are those of the last round, and its obstacles are confirmed.
     Round run(const std::vector<preflight::Way>& ways, bool may_repeat) {
-        const auto begun = processor_time();
+        const auto begun = thread_cpu_time();
         const bool has_changed = changes_.read(ruleset_) == firewall::Changes::Kind::rules;
         if (may_repeat && !has_changed && monotonic_now() < due_) return found_;
         if (has_changed || is_doubtful_) {
@@ -33,18 +33,12 @@ public:
         }
         auto found = find_obstacles(ways, ruleset_, preflight::read_network(), preflight::Search::total);
         is_doubtful_ |= !found.empty();  // a table ends with its owner, and no notification says so
-        found_ = {std::move(found), processor_time() - begun};
+        found_ = {std::move(found), thread_cpu_time() - begun};
         due_ = monotonic_now() + kLongSearchPause * found_.cost;
         return found_;
     }
 
 private:
-    static Duration processor_time() {
-        timespec time{};
-        ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-        return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
-    }
-
     firewall::Changes changes_;
     firewall::Ruleset ruleset_;
     bool is_doubtful_ = false;
