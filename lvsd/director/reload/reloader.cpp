@@ -3,6 +3,7 @@
 
 #include <fmt/core.h>
 #include <algorithm>
+#include <functional>
 
 #include "lvsd/base/messages.hpp"
 #include "lvsd/director/commands/replies.hpp"
@@ -12,6 +13,14 @@ namespace {
 
 constexpr std::size_t kMaxPlans = 8, kMaxReloads = 64;
 constexpr Duration kMemberWait = std::chrono::seconds(2);
+
+// Every user may ask for a plan, and that must not hold up an admin.
+enum class QueuePriority { public_plan, admin_plan, change };
+
+QueuePriority priority_of(const Reload& reload) {
+    if (reload.applies()) return QueuePriority::change;
+    return reload.reader == Audience::admins ? QueuePriority::admin_plan : QueuePriority::public_plan;
+}
 
 }  // namespace
 
@@ -70,17 +79,17 @@ void Reloader::on_prepare(Time now, cluster::DirectorId from, const cluster::Pre
         queue_reload(std::move(reload));
 }
 
-// Every user may ask for a plan. So plans have a lower limit, and reloads do not wait for those that have not begun.
+// A request counts only those of its own or a higher priority against its limit, and overtakes the others until they begin.
 void Reloader::queue_reload(Reload reload) {
-    if (reloads_.size() >= (reload.applies() ? kMaxReloads : kMaxPlans))
+    const auto has_lower_priority = [&reload](const Reload& each) { return priority_of(each) < priority_of(reload); };
+    const auto ahead = static_cast<std::size_t>(std::ranges::count_if(reloads_, std::not_fn(has_lower_priority)));
+    if (ahead >= (reload.applies() ? kMaxReloads : kMaxPlans))
         return rollouts_.reply(
             reload, refuse(ErrorName::not_ready, "too many plans and reloads wait for their files; try again"));
     if (reload.command.path.empty()) reload.command.path = config_.path();
     if (reload.is_signal()) ++desired_.reload_signals;
-    const auto is_waiting_plan = [](const Reload& each) {
-        return !each.applies() && each.stage == Reload::Stage::waiting;
-    };
-    const auto place = reload.applies() ? std::ranges::find_if(reloads_, is_waiting_plan) : reloads_.end();
+    const auto place = std::ranges::find_if(
+        reloads_, [&](const Reload& each) { return has_lower_priority(each) && each.stage == Reload::Stage::waiting; });
     reloads_.insert(place, std::move(reload));
 }
 
