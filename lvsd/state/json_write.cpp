@@ -3,17 +3,24 @@
 // Writes JSON directly into one string. A JSON tree of 10,000 servers would need several times as much memory.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <iterator>
+#include <utility>
 
+#include "lvsd/base/overloaded.hpp"
 #include "lvsd/state/fields.hpp"
+#include "lvsd/state/json_slices.hpp"
 #include "lvsd/state/trends.hpp"
 
 namespace lvs::state {
 namespace {
 
+using JsonPieces = std::vector<JsonSlices::Piece>;
+
 class Writer {
 public:
-    explicit Writer(std::string& out) : out_(out) {}
+    // With `postponed`, the services and servers of lists are not written. They go there, each after the text before it.
+    explicit Writer(std::string& out, JsonPieces* postponed = nullptr) : out_(out), postponed_(postponed) {}
 
     template <class T>
     void operator()(std::string_view name, const T& member, const FieldOptions& = {}) {  // the visitor of fields.hpp
@@ -42,7 +49,7 @@ public:
         open('[');
         for (const auto& item : list) {
             separate();
-            value(item);
+            list_item(item);
         }
         close(']');
     }
@@ -70,6 +77,17 @@ public:
     void value(const Endpoint& member) { text(to_string(member)); }
 
 private:
+    template <class T>
+    void list_item(const T& item) {
+        if constexpr (std::same_as<T, Service> || std::same_as<T, Server>) {
+            if (postponed_ != nullptr) {
+                postponed_->emplace_back(std::exchange(out_, {}));
+                postponed_->emplace_back(&item);
+                return;
+            }
+        }
+        value(item);
+    }
     void open(char bracket) {
         out_ += bracket;
         first_ = true;
@@ -105,6 +123,7 @@ private:
     }
 
     std::string& out_;
+    JsonPieces* postponed_;
     bool first_ = true;  // nothing written since the last opening bracket
 };
 
@@ -115,7 +134,33 @@ std::string written(const T& value) {
     return out;
 }
 
+template <class T>
+JsonPieces pieces_of(const T& object) {
+    JsonPieces pieces;
+    std::string last;
+    Writer(last, &pieces).value(object);
+    pieces.emplace_back(std::move(last));
+    return pieces;
+}
+
 }  // namespace
+
+void JsonSlices::write(std::size_t bytes) {
+    const Overloaded write_piece{
+        [this](const std::string& text) { text_ += text; },
+        [this](const auto* object) {
+            auto pieces = pieces_of(*object);
+            std::move(pieces.rbegin(), pieces.rend(), std::front_inserter(rest_));
+        },
+    };
+
+    const auto end = text_.size() + bytes;
+    while (!rest_.empty() && text_.size() < end) {
+        const auto piece = std::move(rest_.front());
+        rest_.pop_front();
+        std::visit(write_piece, piece);
+    }
+}
 
 std::string to_json(const Snapshot& snapshot) {
     return written(snapshot);

@@ -15,7 +15,7 @@ from pathlib import Path
 from .dbus_peer import DESCRIBE, Peer
 from .waiting import wait_for
 
-REUSE = 0.12  # seconds; lvsd answers with its last snapshot for up to 100 ms
+REUSE = 0.12  # seconds; a small site answers with its last snapshot for less than this
 
 
 class Director:

@@ -64,7 +64,7 @@ class Bus:
     def start(self):
         self.socket.unlink(missing_ok=True)
         self.daemon = subprocess.Popen([*self.prefix, "dbus-daemon", f"--config-file={self.config}", "--nofork", "--nopidfile"],
-                                       stderr=subprocess.PIPE, text=True)
+                                       stderr=subprocess.DEVNULL)  # it logs each denied call, and would block on a full pipe
         wait_for(self.socket.exists, DEADLINE, "the bus listens")
 
     def stop(self):

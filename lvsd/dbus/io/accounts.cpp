@@ -57,7 +57,6 @@ int read_group_ids(sd_bus_message* answer, std::vector<gid_t>& out) {
 
 // D-Bus Specification, "org.freedesktop.DBus.GetConnectionCredentials".
 std::optional<Credentials> read_credentials(sd_bus_message* answer) {
-    constexpr auto kNoUser = static_cast<uid_t>(-1);
     Credentials out{.user = kNoUser};
     int r = sd_bus_message_enter_container(answer, 'a', "{sv}");
     while (r >= 0 && sd_bus_message_enter_container(answer, 'e', "sv") > 0) {

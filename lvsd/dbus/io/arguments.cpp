@@ -2,6 +2,7 @@
 #include "lvsd/dbus/io/arguments.hpp"
 
 #include <algorithm>
+#include <cstring>
 #include <set>
 
 namespace lvs::dbus {
@@ -87,6 +88,33 @@ void Arguments::read_value(const Option& option) {
         if (us > kLongest) return refuse(fmt::format("the option {} is at most 50 years; 0 means never", option.name));
         **span = std::chrono::microseconds(us);
     }
+}
+
+bool arguments_fit(sd_bus_message* call, std::size_t limit) {
+    constexpr std::size_t kValueBytes = 256;  // more than any number or signature has, so that few values are read
+    std::size_t size = 0;
+
+    int r = sd_bus_message_rewind(call, 1);
+    while (r >= 0 && size <= limit) {
+        if (sd_bus_message_at_end(call, 1) > 0) return true;
+
+        char type = 0;
+        const char* contents = nullptr;
+        if (sd_bus_message_peek_type(call, &type, &contents) < 0) return false;
+
+        const char* text = "";
+        if (type == 0) {
+            r = sd_bus_message_exit_container(call);
+        } else if (contents != nullptr) {
+            r = sd_bus_message_enter_container(call, type, contents);
+        } else if (type == 's' || type == 'o') {
+            r = sd_bus_message_read_basic(call, type, &text);
+        } else {
+            r = sd_bus_message_read_basic(call, type, nullptr);
+        }
+        size += kValueBytes + std::strlen(text);
+    }
+    return false;
 }
 
 }  // namespace lvs::dbus

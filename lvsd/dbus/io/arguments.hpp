@@ -51,4 +51,8 @@ private:
     std::optional<std::string> error_;
 };
 
+// Returns whether the arguments of `call` are valid and have at most about `limit` bytes, whatever its signature is.
+// sd-bus does not tell the size of a message, so this reads the arguments up to the limit.
+[[nodiscard]] bool arguments_fit(sd_bus_message* call, std::size_t limit);
+
 }  // namespace lvs::dbus

@@ -9,6 +9,7 @@ namespace lvs::dbus {
 struct BusServer::Impl {
     explicit Impl(asio::io_context& loop) : bus(loop, published), listener(loop, published) {
         published.accounts = std::make_unique<Accounts>(loop);
+        published.calls = std::make_unique<CallScheduler>(loop);
         published.objects = std::make_unique<const Objects>(std::make_shared<const state::Snapshot>(), nullptr);
     }
     Published published;  // declared first: `bus` and `listener` refer to it
@@ -70,6 +71,7 @@ void BusServer::stop() {
     impl_->bus.stop();
     impl_->listener.stop();
     impl_->published.accounts->stop();
+    impl_->published.calls->stop();
 }
 
 bool BusServer::has_bus_name() const {

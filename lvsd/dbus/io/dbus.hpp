@@ -10,6 +10,7 @@
 //   properties     one table per interface, made from state/fields.hpp                sd-bus vtables from it
 //   outbox         signals a receiver has not been sent yet, merged                   pure
 //   frame_guard    limits the messages of a private socket's client                   pure
+//   call_queue     whose call is served next, and when; call_scheduler runs it        pure
 //   link           one sd_bus on the loop, with its outbox
 //   accounts       finds out who a sender is
 //   polkit         asks whether a sender may change something
@@ -76,8 +77,8 @@ public:
     // Sends the new events of the stream to the subscribers.
     void on_event();
 
-    // Called before a client's call is answered, so that main can update the counters with update(). Clients decide how
-    // often this happens, so main must limit its cost. `is_screen`: the call is Overview().
+    // Called before a client's call is answered, so that main can update the counters with update(). Its time counts
+    // as part of the call. `is_screen`: the call is Overview().
     void on_call(std::function<void(bool is_screen)> handler);
 
     // Answers calls that plan or change something. Called on the loop, from inside a call; it may call update().

@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "lvsd/dbus/io/arguments.hpp"
 #include "lvsd/dbus/io/properties.hpp"
 
 namespace lvs::dbus {
@@ -19,6 +20,17 @@ constexpr auto kNoTimeout = UINT64_MAX;
 std::string sender_of(sd_bus_message* call) {
     const char* sender = sd_bus_message_get_sender(call);
     return sender != nullptr ? sender : "";
+}
+
+// Lets sd-bus dispatch a received message once more, and returns as sd-bus does. It may have other work to do first.
+int dispatch_again(sd_bus* bus, sd_bus_message* message) {
+    int r = sd_bus_enqueue_for_read(bus, message);
+    std::uint64_t unread = 1;
+    while (r >= 0 && unread > 0) {
+        r = sd_bus_process(bus, nullptr);
+        if (r >= 0) r = sd_bus_get_n_queued_read(bus, &unread);
+    }
+    return r;
 }
 
 }  // namespace
@@ -99,6 +111,14 @@ Reply Link::defer(sd_bus_message* call, int (*send)(const Link&, sd_bus_message*
 
 void Link::notify(std::span<const Change> changes) {
     if (!subscribed_ || closed_) return;
+
+    // Each subscriber gets its own copy of the changes, so a few users could multiply the cost of a large update.
+    if (client_ && !client_->is_admin() && changes.size() > kChangesMax) {
+        is_overrun_ = true;  // this link may be in the middle of a call
+        schedule_pump();
+        return;
+    }
+
     for (const auto& change : changes)
         outbox_.put(change);
     schedule_pump();
@@ -112,10 +132,74 @@ void Link::on_event() {
     if (subscribed_ && !closed_) schedule_pump();
 }
 
+// ---- the queue of calls -----------------------------------------------------------------------------------
+
+void Link::queue(sd_bus_message* message) {
+    const auto kept = deferred_.emplace(deferred_.end(), sd_bus_message_ref(message), &sd_bus_message_unref);
+    if (client_) {
+        await_turn(kept, client_);
+        return;
+    }
+
+    published_.accounts->find_sender(message, [weak = weak_from_this(), kept](const auto& sender) {
+        const auto self = weak.lock();
+        if (self && !self->closed_) self->await_turn(kept, sender);
+    });
+}
+
+void Link::await_turn(Deferred::iterator message, const std::optional<Credentials>& sender) {
+    const auto caller = sender.value_or(Credentials{.user = kNoUser});
+
+    // All users share the connection to the bus, so lvsd must go on reading it. It limits the calls that it stores instead.
+    Place place;
+    if (role_ == Role::bus) {
+        place = published_.bus_calls.take(caller);
+        if (!place) {
+            refuse_waiting(message, "Too many calls wait; try again, or use the private socket");
+            return;
+        }
+        if (!caller.is_admin() && !arguments_fit(message->get(), FrameGuard::kRequestMax)) {
+            refuse_waiting(message, "The arguments are too large for a user without rights");
+            return;
+        }
+    }
+
+    published_.calls->add(caller, [weak = weak_from_this(), message, sender, place] {
+        const auto self = weak.lock();
+        if (self && !self->closed_) self->serve(message, sender);
+    });
+}
+
+void Link::refuse_waiting(Deferred::iterator message, const char* why) {
+    sd_bus_reply_method_errorf(message->get(), kLimitsExceeded, "%s", why);
+    deferred_.erase(message);
+}
+
+void Link::serve(Deferred::iterator message, const std::optional<Credentials>& sender) {
+    const auto owned = std::move(*message);
+    deferred_.erase(message);
+
+    serving_ = owned.get();
+    caller_ = sender;
+    const int r = dispatch_again(bus_.get(), owned.get());
+    serving_ = nullptr;
+
+    if (r < 0) {
+        lose(-r, "connection");
+        return;
+    }
+    schedule_pump();
+}
+
 // ---- one turn ---------------------------------------------------------------------------------------------
 
 void Link::pump() {
     if (closed_) return;
+    if (is_overrun_) {
+        lose(ENOBUFS, "too many signals");
+        return;
+    }
+
     const int received = role_ == Role::bus ? process() : process_requests();
     int sent = received < 0 ? received : send_signals();
     if (sent == 0) sent = send_events();

@@ -18,6 +18,7 @@
 #include "lvsd/dbus/command.hpp"
 #include "lvsd/dbus/frame_guard.hpp"
 #include "lvsd/dbus/io/accounts.hpp"
+#include "lvsd/dbus/io/call_scheduler.hpp"
 #include "lvsd/dbus/io/objects.hpp"
 #include "lvsd/dbus/io/outbox.hpp"
 #include "lvsd/dbus/io/polkit.hpp"
@@ -29,6 +30,8 @@
 namespace lvs::dbus {
 
 using BusPtr = std::unique_ptr<sd_bus, Freer<sd_bus_close_unref>>;
+
+inline constexpr const char* kLimitsExceeded = "org.linuxvirtualserver.Lvsd1.Error.LimitsExceeded";
 
 // The current objects, which all Links share. Owned by BusServer, outlives every Link.
 struct Published {
@@ -43,7 +46,10 @@ struct Published {
     CommandHandler on_command;
     std::function<void(bool)> before_answer;  // runs before a call is answered, to update `objects`
     Polkit polkit;
-    std::unique_ptr<Accounts> accounts;  // never null
+    std::unique_ptr<Accounts> accounts;    // never null
+    std::unique_ptr<CallScheduler> calls;  // never null
+    // The calls from the bus that wait for their turn. A client of the private socket has at most one.
+    Places bus_calls{{.all = 1024, .reserved = 256, .per_user = 256}};
 };
 
 class Link : public std::enable_shared_from_this<Link> {
@@ -55,6 +61,7 @@ public:
     static constexpr std::size_t kClaimsMax = 256;
     static constexpr std::uint64_t kQueueMax = 64;        // bus: unsent messages before signals wait
     static constexpr std::chrono::seconds kStallMax{10};  // client: closed if it reads nothing for this time
+    static constexpr std::size_t kChangesMax = 25'000;    // subscriber without rights: closed by a larger update
 
     using Closed = std::function<void(const std::string& why)>;
 
@@ -85,7 +92,19 @@ public:
     // Meanwhile a client's next request waits.
     [[nodiscard]] Reply defer(sd_bus_message* call, int (*send)(const Link&, sd_bus_message*, const Answer&));
 
+    // Sets a received message aside until it is its sender's turn. Then sd-bus dispatches it a second time.
+    void queue(sd_bus_message* message);
+    // Returns whether this is the second dispatch of `message`.
+    [[nodiscard]] bool is_serving(const sd_bus_message* message) const { return message == serving_; }
+    // Returns the sender of the message that is being served, or nothing if the bus has not named it.
+    [[nodiscard]] const std::optional<Credentials>& caller() const { return caller_; }
+
 private:
+    using Deferred = std::list<std::unique_ptr<sd_bus_message, decltype(&sd_bus_message_unref)>>;
+
+    void await_turn(Deferred::iterator message, const std::optional<Credentials>& sender);
+    void refuse_waiting(Deferred::iterator message, const char* why);
+    void serve(Deferred::iterator message, const std::optional<Credentials>& sender);
     void pump();
     int process();           // runs sd-bus for one turn; 0: idle, < 0: connection lost
     int process_requests();  // clients: hand over one message at a time
@@ -113,7 +132,9 @@ private:
     asio::steady_timer stall_timer_;
     Closed on_closed_;
     Outbox outbox_;
-    std::list<std::unique_ptr<sd_bus_message, decltype(&sd_bus_message_unref)>> deferred_;
+    Deferred deferred_;  // the messages that wait for their turn or for their answer
+    const sd_bus_message* serving_ = nullptr;
+    std::optional<Credentials> caller_;
     FrameGuard guard_;
     std::vector<std::uint8_t> inbox_;  // read from the client, not yet handed over; at most kChunk
     std::uint64_t sent_event_ = 0;     // the last one sent; the rest waits in the stream until the receiver reads
@@ -124,6 +145,7 @@ private:
     bool reading_ = false;                                   // a wait is pending
     bool writing_ = false;
     bool stall_armed_ = false;
+    bool is_overrun_ = false;  // it has missed changes, so the next turn closes it
     bool closed_ = false;
     bool pump_scheduled_ = false;
 };

@@ -108,18 +108,14 @@ void authorize(Link& link, sd_bus_message* m, const Command& command, const Call
     link.published().polkit.authorize(link, m, std::visit(Permission(), command), done);
 }
 
-// Calls `known` with the sender of `m`, at once or later, or else refuses the call.
-void identify(sd_bus_message* m, const Reply& reply, const std::function<void(const Credentials&)>& known) {
-    const auto& link = link_of(m);
-    if (link.client()) return known(*link.client());
-    link.published().accounts->find_sender(m, [reply, known](const std::optional<Credentials>& client) {
-        if (client) return known(*client);
-        reply({"", ErrorName::not_authorized, "The bus does not say who calls; use the private socket"});
-    });
+int refuse_unknown_caller(sd_bus_message* m) {
+    return refuse(m, ErrorName::not_authorized, "The bus does not say who calls; use the private socket");
 }
 
 int carry_out(sd_bus_message* m, const Command& command) {
     auto& link = link_of(m);
+    if (!link.caller()) return refuse_unknown_caller(m);
+
     const auto person = user_option(command).empty() ? link.claim(m) : person_in(user_option(command));
     const auto reply = link.defer(m, send_answer);  // so `m` lives as long as the link is open
     const auto named = [weak = link.weak_from_this(), m, command, person, reply](const Account& account) {
@@ -128,9 +124,7 @@ int carry_out(sd_bus_message* m, const Command& command) {
         const bool is_limited = !account.credentials.is_admin() && is_open_to_limited(command);
         authorize(*from, m, command, {user_text(account, person), is_limited, account.names}, reply);
     };
-    identify(m, reply, [&accounts = *link.published().accounts, named](const Credentials& client) {
-        accounts.find_names(client, named);
-    });
+    link.published().accounts->find_names(*link.caller(), named);
     return 1;
 }
 
@@ -188,11 +182,16 @@ int read_timeline(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/
     if (r < 0) return r;
     auto& link = link_of(m);
     if (!link.published().on_timeline) return refuse(m, ErrorName::not_ready, "lvsd is starting");
+    if (!link.caller()) return refuse_unknown_caller(m);
+
+    const auto place = link.published().timeline_readers.take(*link.caller());
+    if (!place) return refuse(m, ErrorName::limits_exceeded, "too many callers wait for the timeline; try again");
+
+    // The answer comes later and is large, so sending it takes another turn.
     const auto reply = link.defer(m, send_answer);
-    identify(m, reply, [&published = link.published(), query, reply](const Credentials& client) {
-        const auto place = published.timeline_readers.take(client);
-        if (!place) return reply({"", ErrorName::limits_exceeded, "too many callers wait for the timeline; try again"});
-        published.on_timeline(query, [reply, place](const Answer& answer) { reply(answer); });
+    auto& calls = *link.published().calls;
+    link.published().on_timeline(query, [&calls, caller = *link.caller(), reply, place](const Answer& answer) {
+        calls.add(caller, [reply, place, answer] { reply(answer); });
     });
     return 1;
 }

@@ -9,11 +9,14 @@
 #include "lvsd/dbus/io/link.hpp"
 #include "lvsd/dbus/io/link_commands.hpp"
 #include "lvsd/dbus/io/properties.hpp"
+#include "lvsd/state/json_slices.hpp"
 
 namespace lvs::dbus {
 namespace {
 
-constexpr const char* kLimitsExceeded = "org.linuxvirtualserver.Lvsd1.Error.LimitsExceeded";
+// One turn writes a bounded part of an answer. JSON goes on in the next turn. sd-bus cannot interrupt its list of objects,
+// so a longer one is refused.
+constexpr std::size_t kBytesPerTurn = 4U << 20U;
 // An upper bound for an object in a GetManagedObjects reply, without its path and properties: four names of interfaces.
 constexpr std::size_t kObjectBytes = 224;
 
@@ -42,13 +45,40 @@ int too_large(sd_bus_message* m) {
                                       "The answer is too large for the bus: use the private socket");
 }
 
-int reply_json(sd_bus_message* m, const std::string& json) {
-    if (link_of(m).role() == Link::Role::bus && json.size() > kBusReplyMax) return too_large(m);
-    return sd_bus_reply_method_return(m, "s", json.c_str());
+// Sends the text of `answer`, which must be valid UTF-8. It skips the check of sd-bus, which takes 5 ms for a megabyte.
+int send_json(const Link& link, sd_bus_message* call, const Answer& answer) {
+    if (sd_bus_message_get_expect_reply(call) <= 0) return 0;
+    if (link.role() == Link::Role::bus && answer.text.size() > kBusReplyMax) return too_large(call);
+
+    sd_bus_message* raw = nullptr;
+    int r = sd_bus_message_new_method_return(call, &raw);
+    const std::unique_ptr<sd_bus_message, Freer<sd_bus_message_unref>> reply(raw);
+    char* space = nullptr;
+    if (r >= 0) r = sd_bus_message_append_string_space(raw, answer.text.size(), &space);
+    if (r < 0) return r;
+
+    answer.text.copy(space, answer.text.size());
+    return sd_bus_send(nullptr, raw, nullptr);
 }
 
-int describe(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
-    return reply_json(m, state::to_json(*static_cast<View*>(userdata)->snapshot));
+void write_slice(CallScheduler& calls, const std::shared_ptr<state::JsonSlices>& json, const Reply& reply) {
+    json->write(kBytesPerTurn);
+    if (json->is_complete()) {
+        reply({json->take_text()});
+    } else {
+        calls.add_rest([&calls, json, reply] { write_slice(calls, json, reply); });
+    }
+}
+
+template <class Root>
+int reply_in_slices(sd_bus_message* call, std::shared_ptr<const Root> root) {
+    auto& link = link_of(call);
+    write_slice(*link.published().calls, std::make_shared<state::JsonSlices>(root), link.defer(call, send_json));
+    return 1;
+}
+
+int describe(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
+    return reply_in_slices(m, link_of(m).objects().shared_snapshot());
 }
 
 int overview(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
@@ -63,15 +93,17 @@ int overview(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
             m, SD_BUS_ERROR_INVALID_ARGS,
             "Expected a pattern of at most %zu bytes, and the order health, connections, bytes or name",
             kLongestPattern);
-    return reply_json(m, state::to_json(state::overview_of(*static_cast<View*>(userdata)->snapshot,
-                                                           {pattern, *order, first, count, with_servers != 0})));
+
+    const auto& snapshot = *static_cast<View*>(userdata)->snapshot;
+    const state::Selection selection{pattern, *order, first, count, with_servers != 0};
+    return reply_in_slices(m, std::make_shared<const state::Overview>(state::overview_of(snapshot, selection)));
 }
 
 int trend(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
     const char* service = nullptr;
     if (const int r = sd_bus_message_read(m, "s", &service); r < 0) return r;
     const auto* trends = link_of(m).published().trends;
-    return reply_json(m, state::to_json(trends != nullptr ? trends->of(service) : state::Trend()));
+    return send_json(link_of(m), m, {state::to_json(trends != nullptr ? trends->of(service) : state::Trend())});
 }
 
 int subscribe(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
@@ -123,30 +155,49 @@ const sd_bus_vtable* vtable_of(Kind kind, bool server_traffic = true) {
     return nullptr;
 }
 
-std::size_t size_of_all(const Objects& objects) {
-    std::size_t size = 0;
-    for (const auto index : objects.all())
-        size += kObjectBytes + objects.path(index).size() + size_of_properties(objects.view(index));
-    return size;
+bool fit_into_one_answer(const Objects& objects) {
+    std::size_t size = kObjectBytes * objects.all().size();
+    for (const auto index : objects.all()) {
+        size += objects.path(index).size() + size_of_properties(objects.view(index));
+        if (size > kBytesPerTurn) return false;
+    }
+    return true;
 }
 
-// Sees every message before the objects do. It updates the counters before a call is answered, and refuses calls whose
-// answers would be too large for the bus.
-int before_objects(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
+// Updates the counters for a call whose turn has come, or refuses it. Returns 0 if the objects shall answer it.
+// A refusal sets `error`. Sending it would return 0 if the caller wants no reply, and sd-bus would build the answer.
+int prepare_answer(Link& link, sd_bus_message* call, sd_bus_error* error) {
+    const auto is = [call](const char* interface, const char* member = nullptr) {
+        return sd_bus_message_is_method_call(call, interface, member) > 0;
+    };
+
+    if (link.role() == Link::Role::bus) {
+        const bool may_be_cached = is("org.freedesktop.DBus.Properties") || is("org.freedesktop.DBus.ObjectManager");
+        if (may_be_cached) (void)link.subscribe();
+        if (link.unsent() > Link::kQueueMax)
+            return sd_bus_error_set(error, kLimitsExceeded, "Too many answers are waiting to be read");
+    }
+
+    const bool needs_status = !is("org.freedesktop.DBus.Peer");
+    if (needs_status && link.published().before_answer) link.published().before_answer(is(nullptr, "Overview"));
+
+    if (is(nullptr, "GetManagedObjects") && !fit_into_one_answer(link.objects()))
+        return sd_bus_error_set(error, kLimitsExceeded,
+                                "Too many objects for one answer: call Describe() or Overview()");
+    return 0;
+}
+
+// Sees every message before the objects do, and lets a call pass only in its turn. Returns 0 if the message passes.
+int before_objects(sd_bus_message* m, void* userdata, sd_bus_error* error) {
     auto& link = *static_cast<Link*>(userdata);
     const bool is_call = sd_bus_message_is_method_call(m, nullptr, nullptr) > 0;
-    if (is_call && link.published().before_answer)
-        link.published().before_answer(sd_bus_message_is_method_call(m, nullptr, "Overview") > 0);
-    if (!is_call || link.role() != Link::Role::bus) return 0;
-    for (const auto* interface : {"org.freedesktop.DBus.Properties", "org.freedesktop.DBus.ObjectManager"})
-        if (sd_bus_message_is_method_call(m, interface, nullptr) > 0)
-            (void)link.subscribe();  // the caller may cache them
-    if (link.unsent() > Link::kQueueMax)
-        return sd_bus_reply_method_errorf(m, kLimitsExceeded, "Too many answers are waiting to be read");
-    if (sd_bus_message_is_method_call(m, "org.freedesktop.DBus.ObjectManager", "GetManagedObjects") > 0 &&
-        size_of_all(link.objects()) > kBusReplyMax)
-        return too_large(m);
-    return 0;
+    if (link.is_serving(m)) return is_call ? prepare_answer(link, m, error) : 0;
+
+    // The bus also brings signals that lvsd needs. A client has no reason to send any, so they wait like its calls.
+    if (!is_call && link.role() == Link::Role::bus) return 0;
+
+    link.queue(m);
+    return 1;
 }
 
 }  // namespace

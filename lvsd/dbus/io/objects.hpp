@@ -52,6 +52,7 @@ public:
     [[nodiscard]] const std::string& path(std::uint32_t index) const { return layout_->paths[index]; }
     [[nodiscard]] const View& view(std::uint32_t index) const { return views_[index]; }
     [[nodiscard]] const state::Snapshot& snapshot() const { return *snapshot_; }
+    [[nodiscard]] std::shared_ptr<const state::Snapshot> shared_snapshot() const { return snapshot_; }
     [[nodiscard]] bool same_layout(const Objects& other) const { return layout_ == other.layout_; }
 
 private:

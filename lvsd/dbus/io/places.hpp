@@ -11,6 +11,8 @@
 
 namespace lvs::dbus {
 
+inline constexpr auto kNoUser = static_cast<uid_t>(-1);
+
 struct Credentials {    // a client as it was when it connected
     pid_t process = 0;  // only on the private socket
     uid_t user = 0;

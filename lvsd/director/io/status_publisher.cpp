@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include "lvsd/runtime/clock.hpp"
+#include "lvsd/runtime/cpu_time.hpp"
 
 namespace lvs::director {
 
@@ -19,7 +20,7 @@ std::optional<Duration> PublishTimes::on_change(bool waits_for_kernel, bool is_a
 void PublishTimes::on_shown(Time now, Duration took) {
     planned_ = Planned::no;
     has_shown_ = true;
-    fresh_until_ = now + std::min(kFreshFor, 10 * took);
+    fresh_until_ = now + 5 * took;
 }
 
 StatusPublisher::StatusPublisher(asio::io_context& loop, Show show) : timer_(loop), show_(std::move(show)) {}
@@ -36,12 +37,17 @@ void StatusPublisher::on_change(bool waits_for_kernel, bool is_applying) {
 void StatusPublisher::show(Cause cause) {
     built_ = monotonic_now();
     timer_.cancel();
-    const auto begun = monotonic_now();
-    times_.on_shown(begun, took_);
+
+    const auto before = thread_cpu_time();
     auto snapshot = show_(cause);
-    if (!snapshot) return times_.expire();
+    if (!snapshot) {
+        times_.on_shown(monotonic_now());  // the last snapshot is stale at once
+        return;
+    }
+
     shown_ = std::move(snapshot);
-    took_ = monotonic_now() - begun;
+    took_ = thread_cpu_time() - before;
+    times_.on_shown(monotonic_now(), took_);
 }
 
 bool StatusPublisher::is_old() const {

@@ -20,14 +20,13 @@ public:
     static constexpr Duration kSoon = std::chrono::milliseconds(20);  // a burst of changes is shown once
     static constexpr Duration kFirst = std::chrono::seconds(5);       // at the start the kernel's table comes first
     static constexpr Duration kApplying = std::chrono::milliseconds(250);  // other directors wait for this one
-    static constexpr Duration kFreshFor = std::chrono::milliseconds(100);  // longest reuse of a snapshot
 
     // Call this after a change. Returns the delay until the next snapshot, or nothing if one is already scheduled.
     // `waits_for_kernel`: the kernel's table is not written yet.
     [[nodiscard]] std::optional<Duration> on_change(bool waits_for_kernel, bool is_applying = false);
-    // A snapshot stays fresh for ten times its build time, but at most kFreshFor. So a small one is rebuilt for almost
-    // every caller.
-    void on_shown(Time now, Duration took = kFreshFor);
+    // Call this when a snapshot is complete. It stays fresh for five times the processor time that it `took`. So a small
+    // one is rebuilt for almost every caller, and a large one serves many calls.
+    void on_shown(Time now, Duration took = {});
     [[nodiscard]] bool is_fresh(Time now) const { return now < fresh_until_; }
     void expire() { fresh_until_ = {}; }  // the last snapshot is stale now
 
@@ -58,7 +57,7 @@ private:
     asio::steady_timer timer_;
     Show show_;
     PublishTimes times_;
-    Duration took_{};  // time to build the last snapshot
+    Duration took_{};  // processor time to build the last snapshot
     Time built_{};
     Snapshot shown_;
 };

@@ -8,6 +8,7 @@ import time
 import pytest
 
 from _bus import BASE, NAME, bus, directory, start_demo  # noqa: F401
+from _callers import Caller
 from labkit import topology
 from labkit.director import Director
 from labkit.terminal import Terminal
@@ -71,14 +72,18 @@ def expect_in_time(director, before: dict) -> None:
 
 
 @pytest.mark.timeout(240)
-def test_adverts_and_the_loop_are_in_time_whatever_is_asked(director):
+def test_adverts_and_the_loop_are_in_time_whatever_is_asked(director, bus):  # noqa: F811
     before = vrrp(director)
     counted, late = loop_delays(scrape(director))
     for _ in range(5):
         text = scrape(director)
-        director.node.run(["busctl", "--system", "--quiet", "--timeout=60", "call", NAME, BASE,
-                           "org.freedesktop.DBus.ObjectManager", "GetManagedObjects"])
         director.node.run(["busctl", "--system", "--quiet", "--timeout=60", "call", NAME, BASE, f"{NAME}.Manager", "Describe"])
+    readers = [Caller(bus.socket, user, is_bus=True) for user in (1, 2, 65534)]
+    for method in readers[0].all_methods():
+        for reader in readers:
+            reader.send(method, times=4)
+        for reader in readers * 4:
+            reader.receive()
     assert len(re.findall(r"^lvsd_server_up\{", text, re.M)) == SERVICES * SERVERS
     wait_for(lambda: loop_delays(scrape(director))[0] > counted + 3, 60, "the loop was looked at meanwhile")
     assert loop_delays(scrape(director))[1] == late, "the main loop stood still for a second"
@@ -143,12 +148,11 @@ def test_ten_thousand_servers_through_the_bus(start_demo):  # noqa: F811
     took, worked = [], []
     for _ in range(5):  # the machine does other things, too: the best counts
         begin, worked_before = time.monotonic(), demo.worked()
-        done = demo.run("busctl", "--system", "--quiet", "--timeout=60", "call", NAME, BASE,
-                        "org.freedesktop.DBus.ObjectManager", "GetManagedObjects")
+        done = demo.run("busctl", "--system", "--quiet", "--timeout=60", "call", NAME, BASE, f"{NAME}.Manager", "Describe")
         took.append(time.monotonic() - begin)
         worked.append(demo.worked() - worked_before)
         assert done.returncode == 0, done.stderr
-    print(f"GetManagedObjects of 10,000 servers and their checks through dbus-daemon: {1000 * min(took):.0f} ms with "
+    print(f"Describe of 10,000 servers and their checks through dbus-daemon: {1000 * min(took):.0f} ms with "
           f"busctl's start and end, {1000 * min(worked):.0f} ms of the server's processor time")
     assert min(worked) < 1, worked
     table = demo.lvsctl("--system", "status", "--all")

@@ -195,6 +195,22 @@ TEST_F(DbusHostile, ASlowSubscriberGetsTheNewestStateNotTheHistory) {
     EXPECT_LT(signals, 2000U) << "changes were not merged";
 }
 
+TEST_F(DbusHostile, AHugeUpdateIsNotCopiedForSubscribersWithoutRights) {
+    LVS_NEEDS(rights::is_root());
+    ASSERT_EQ(::chmod(directory_.c_str(), 0755), 0);
+    ASSERT_EQ(::seteuid(65534), 0);
+    Client reader(socket_);
+    ASSERT_EQ(::seteuid(0), 0);
+    Client root(socket_);
+    for (auto* client : {&reader, &root})
+        ASSERT_TRUE(call(*client, kBase, interface_name(Kind::manager), "Subscribe"));
+
+    show(state::large_sample(Link::kChangesMax / 10, 5));  // each service has 11 objects
+
+    EXPECT_TRUE(until([&reader] { return !reader.step(); }));
+    EXPECT_TRUE(until([&root] { return root.step() && !root.received.empty(); }));
+}
+
 TEST(Places, NoUserTakesAllAndNoCrowdTakesThoseOfTheAdmins) {
     Places places({.all = 4, .reserved = 1, .per_user = 2});
     std::vector held{places.take({.user = 1}), places.take({.user = 1})};

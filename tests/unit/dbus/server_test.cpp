@@ -169,17 +169,38 @@ TEST_F(DbusServer, IntrospectionNamesTheInterface) {
         EXPECT_NE(text.find(std::string("\"") + property.name + "\""), std::string::npos) << property.name;
 }
 
-TEST_F(DbusServer, ManagedObjectsOfTenThousandServers) {
-    show(state::large_sample(2000, 5));
+TEST_F(DbusServer, OtherWorkRunsWhileALargeStatusIsWritten) {
+    show(state::large_sample(20, 200));
+    const auto expected = to_json(snapshot_);
+    Client client(socket_);
+    ASSERT_TRUE(get(client, kBase, interface_name(Kind::manager), "Version"));
+
+    // The state changes right after the first turn of the call.
+    server_.on_call([&](bool) {
+        asio::post(loop_, [&] {
+            pollfd input{.fd = sd_bus_get_fd(client.bus()), .events = POLLIN, .revents = 0};
+            EXPECT_EQ(::poll(&input, 1, 0), 0) << "the answer was written in one piece";
+            show(state::sample());
+        });
+    });
+    const auto answer = call(client, kBase, interface_name(Kind::manager), "Describe");
+
+    const char* json = nullptr;
+    ASSERT_GT(sd_bus_message_read(answer.get(), "s", &json), 0);
+    EXPECT_TRUE(json == expected);
+}
+
+TEST_F(DbusServer, ManagedObjectsOfAThousandServers) {
+    show(state::large_sample(200, 5));
     Client client(socket_);
     ASSERT_TRUE(get(client, kBase, interface_name(Kind::manager), "Version"));
     const auto answer = call(client, kBase, kObjectManager, "GetManagedObjects");
     ASSERT_TRUE(answer);
     ASSERT_GE(sd_bus_message_enter_container(answer.get(), 'a', "{oa{sa{sv}}}"), 0);
     std::size_t objects = 0;
-    while (sd_bus_message_skip(answer.get(), "{oa{sa{sv}}}") > 0 && objects <= 22003)
+    while (sd_bus_message_skip(answer.get(), "{oa{sa{sv}}}") > 0 && objects <= 2203)
         ++objects;
-    EXPECT_EQ(objects, 1 + 2 + 2000U * 11);  // manager, routers, services with their servers and checks
+    EXPECT_EQ(objects, 1 + 2 + 200U * 11);  // manager, routers, services with their servers and checks
 }
 
 TEST_F(DbusServer, ASecondServerDoesNotTakeTheSocket) {

@@ -31,10 +31,10 @@ TEST(PublishTimes, AtTheStartTheKernelComesFirst) {
 TEST(PublishTimes, WhoAsksSoonAgainGetsTheSame) {
     PublishTimes times;
     EXPECT_FALSE(times.is_fresh(Time(10s)));
-    times.on_shown(Time(10s));
-    EXPECT_TRUE(times.is_fresh(Time(10s) + PublishTimes::kFreshFor - 1ns));
-    EXPECT_FALSE(times.is_fresh(Time(10s) + PublishTimes::kFreshFor));
-    times.on_shown(Time(20s));
+    times.on_shown(Time(10s), 400ms);
+    EXPECT_TRUE(times.is_fresh(Time(12s) - 1ns));
+    EXPECT_FALSE(times.is_fresh(Time(12s)));
+    times.on_shown(Time(20s), 400ms);
     times.expire();
     EXPECT_FALSE(times.is_fresh(Time(20s)));
 }
