@@ -22,6 +22,7 @@
 
 #include "lib/bytes.h"
 #include "table/netns_ipvs.h"
+#include "table/route.h"
 #include "vrrp_tx.h"
 
 enum { LVS_VRRP = 112, LVS_VRRP_HEADER = 8, LVS_VRRP_PASSWORD = 8, LVS_VRRP_TX_BUCKETS = 64, LVS_VRRP_TX_MAX = 4096 };
@@ -129,8 +130,8 @@ static int lvs_vrrp_tx_to_peer6(struct net *net, struct sk_buff *skb)
 	struct flowi6 fl6 = { .daddr = ipv6_hdr(skb)->daddr, .saddr = ipv6_hdr(skb)->saddr,
 			      .flowi6_oif = skb->dev->ifindex, .flowi6_proto = LVS_VRRP };
 
-	skb_dst_set(skb, ip6_route_output(net, NULL, &fl6));
-	if (!skb_dst(skb)->error)
+	skb_dst_set(skb, lvs_route_flow6(net, &fl6));
+	if (skb_dst(skb))
 		return ip6_local_out(net, NULL, skb);
 #endif
 	kfree_skb(skb);
@@ -255,7 +256,7 @@ static int lvs_vrrp_receive4(struct sk_buff *skb)
 	return lvs_vrrp_receive(skb, inet_sdif(skb) ?: inet_iif(skb), 0);
 }
 
-static const struct net_protocol lvs_vrrp_tx_protocol4 = { .handler = lvs_vrrp_receive4, .no_policy = 1 };
+static const struct net_protocol lvs_vrrp_tx_protocol4 = { .handler = lvs_vrrp_receive4 };
 
 #if IS_ENABLED(CONFIG_IPV6)
 static int lvs_vrrp_receive6(struct sk_buff *skb)
@@ -264,7 +265,7 @@ static int lvs_vrrp_receive6(struct sk_buff *skb)
 }
 
 static const struct inet6_protocol lvs_vrrp_tx_protocol6 = {
-	.handler = lvs_vrrp_receive6, .flags = INET6_PROTO_NOPOLICY | INET6_PROTO_FINAL,
+	.handler = lvs_vrrp_receive6, .flags = INET6_PROTO_FINAL,
 };
 #endif
 

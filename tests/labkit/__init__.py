@@ -31,6 +31,7 @@ It needs only Python's standard library, except for terminal.py and the client o
         sessions.py           TCP connections that stay open, and a stand-in for a database
         late.py               a site with late binding
         fullnat.py            a site with full NAT in our module, programmed by netlink
+        ipsec.py              IPsec between two nodes, and a tap for packets that bypass it
         active.py, bgp.py     directors that are all active, and their routing daemons
         active_fullnat.py     the same with full NAT
         random_operator.py    random steps with directors under systemd, and what must hold after each

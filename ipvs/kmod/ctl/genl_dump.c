@@ -141,6 +141,13 @@ static int lvs_fill_sources(struct sk_buff *skb, const struct lvs_dest *d, bool 
 	return 0;
 }
 
+static int lvs_fill_ipsec_drops(struct sk_buff *skb, const struct lvs_dest *d)
+{
+	u64 drops = (u64)atomic_long_read(&d->ipsec_drops);
+
+	return drops ? nla_put_u64_64bit(skb, LVSD_IPVS_DEST_ATTR_IPSEC_DROPS, drops, IPVS_DEST_ATTR_UNSPEC) : 0;
+}
+
 int lvs_fill_dest(struct sk_buff *skb, int attr, struct lvs_dest *dest, bool stats)
 {
 	struct nlattr *nest = nla_nest_start_noflag(skb, attr);
@@ -153,7 +160,7 @@ int lvs_fill_dest(struct sk_buff *skb, int attr, struct lvs_dest *dest, bool sta
 	if (stats) {
 		lvs_dest_stats(dest, &s);
 		if (lvs_fill_stats(skb, IPVS_DEST_ATTR_STATS, &s) ||
-		    lvs_fill_stats64(skb, IPVS_DEST_ATTR_STATS64, &s))
+		    lvs_fill_stats64(skb, IPVS_DEST_ATTR_STATS64, &s) || lvs_fill_ipsec_drops(skb, dest))
 			return -EMSGSIZE;
 	}
 	nla_nest_end(skb, nest);

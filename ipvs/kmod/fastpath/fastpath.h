@@ -113,21 +113,23 @@ static __always_inline u32 lvs_hook_seq(const struct net *net)
 #endif
 }
 
-/* The IPsec policies that can apply to a reply.  None applies to a request. */
+/* The number of IPsec policies, without those of single sockets. */
 static __always_inline u32 lvs_ipsec_policies(const struct net *net)
 {
 #ifdef CONFIG_XFRM
-	return READ_ONCE(net->xfrm.policy_count[XFRM_POLICY_OUT]) + READ_ONCE(net->xfrm.policy_count[XFRM_POLICY_FWD]);
+	return READ_ONCE(net->xfrm.policy_count[XFRM_POLICY_IN]) + READ_ONCE(net->xfrm.policy_count[XFRM_POLICY_OUT]) +
+	       READ_ONCE(net->xfrm.policy_count[XFRM_POLICY_FWD]);
 #else
 	return 0;
 #endif
 }
 
-/* One bit for each direction in which IPsec drops a reply that has no policy. */
+/* One bit for each direction in which IPsec drops a packet that has no policy. */
 static inline u32 lvs_ipsec_blocks(const struct net *net)
 {
 #ifdef CONFIG_XFRM
-	return (READ_ONCE(net->xfrm.policy_default[XFRM_POLICY_OUT]) == XFRM_USERPOLICY_BLOCK) << 1 |
+	return (READ_ONCE(net->xfrm.policy_default[XFRM_POLICY_IN]) == XFRM_USERPOLICY_BLOCK) << 2 |
+	       (READ_ONCE(net->xfrm.policy_default[XFRM_POLICY_OUT]) == XFRM_USERPOLICY_BLOCK) << 1 |
 	       (READ_ONCE(net->xfrm.policy_default[XFRM_POLICY_FWD]) == XFRM_USERPOLICY_BLOCK);
 #else
 	return 0;
@@ -147,11 +149,11 @@ static __always_inline u64 lvs_fast_version(const struct lvs_fast *f, u8 af)
 }
 
 /* The setting of the host, if any, because of which only the stack can find a way. */
-static inline enum lvsd_ipvs_cause lvs_routing_doubt(const struct net *net, u8 af, bool reply)
+static inline enum lvsd_ipvs_cause lvs_routing_doubt(const struct net *net, u8 af)
 {
 	if (af == AF_INET ? fib4_has_custom_rules(net) : fib6_has_custom_rules(net) || fib6_routes_require_src(net))
 		return LVSD_IPVS_CAUSE_RULES;
-	return reply && (lvs_ipsec_policies(net) || lvs_ipsec_blocks(net)) ? LVSD_IPVS_CAUSE_IPSEC : LVSD_IPVS_CAUSE_NONE;
+	return lvs_ipsec_policies(net) || lvs_ipsec_blocks(net) ? LVSD_IPVS_CAUSE_IPSEC : LVSD_IPVS_CAUSE_NONE;
 }
 
 /* Can no foreign hook see the packets of @af? */

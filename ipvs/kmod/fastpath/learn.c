@@ -182,7 +182,7 @@ static enum lvsd_ipvs_cause lvs_fast_follow(struct lvs_ctx *x, const struct lvs_
 
 	smp_rmb();	/* pairs with lvs_fast_changed() */
 	if (lvs_fast_is_clear(f, cp->af) && lvs_fast_is_clear(f, cp->daf))
-		cause = lvs_routing_doubt(x->ns->net, cp->af, reply);
+		cause = lvs_routing_doubt(x->ns->net, cp->af);
 	else if (x->idle > HZ || lvs_fast_is_query(x, cp, reply) || !lvs_fast_may_skip(x, svc, cp, &key.kind))
 		return cause;
 	if (unlikely(!test_bit(end, f->ends)))
@@ -203,7 +203,7 @@ static enum lvsd_ipvs_cause lvs_fast_follow(struct lvs_ctx *x, const struct lvs_
 		return cause;
 	}
 	/* An optional policy begins to protect a flow when it gets its keys.  That makes no new version. */
-	if (reply && lvs_ipsec_policies(x->ns->net))
+	if (lvs_ipsec_policies(x->ns->net))
 		key.kind = LVS_WAY_WHOLE;
 	return lvs_fast_learn(cp, key, lvs_dscp(x->skb->data + x->pkt.l3, cp->af), dst) ?: cause;
 }

@@ -30,7 +30,7 @@ static bool lvs_lookup_init(struct lvs_lookup *l, struct lvs_fast *f, u8 af)
 {
 	*l = (struct lvs_lookup){ .fast = f, .net = f->ns->net, .af = af, .version = lvs_fast_version(f, af) };
 	smp_rmb();	/* pairs with lvs_fast_changed() */
-	return likely(lvs_fast_is_clear(f, af) && READ_ONCE(f->routes.is_listening) && !lvs_routing_doubt(l->net, af, false));
+	return likely(lvs_fast_is_clear(f, af) && READ_ONCE(f->routes.is_listening) && !lvs_routing_doubt(l->net, af));
 }
 
 static bool lvs_lookup_fails(const struct lvs_lookup *l, enum lvsd_ipvs_cause cause)
@@ -143,7 +143,7 @@ static bool lvs_lookup_reply(struct lvs_lookup *l, const struct net_device *dev,
 {
 	const __be32 *client = lvs_end_addr(cp, l->af, LVS_CLIENT);
 
-	if (unlikely(lvs_routing_doubt(l->net, l->af, true) || !lvs_addr_is_ordinary(l->af, client) ||
+	if (unlikely(!lvs_addr_is_ordinary(l->af, client) ||
 		     !lvs_addr_is_ordinary(l->af, lvs_end_addr(cp, l->af, LVS_REAL)) ||
 		     !lvs_lookup_source(l, dev, rt->dst, 0) || !lvs_lookup_client(l, client)))
 		return false;

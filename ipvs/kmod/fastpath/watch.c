@@ -270,7 +270,7 @@ static void lvs_fast_post_update(struct lvs_fast *f)
 /* The settings whose change nobody announces. */
 static u32 lvs_fast_settings(const struct lvs_netns *ns)
 {
-	return (u32)READ_ONCE(ns->sysctl.fast_path) << 3 | !READ_ONCE(ns->sysctl.snat_reroute) << 2 | lvs_ipsec_blocks(ns->net);
+	return (u32)READ_ONCE(ns->sysctl.fast_path) << 4 | !READ_ONCE(ns->sysctl.snat_reroute) << 3 | lvs_ipsec_blocks(ns->net);
 }
 
 static void lvs_fast_watch(struct work_struct *work)

@@ -26,6 +26,7 @@
 #include "late/hooks.h"
 #include "late/late.h"
 #include "lib/bytes.h"
+#include "packet/ipsec.h"
 #include "packet/mangle.h"
 #include "packet/retry.h"
 #include "packet/segment.h"
@@ -211,7 +212,11 @@ static u32 lvs_late_send(struct lvs_turn *t, struct dst_entry *dst, const struct
 
 	if (!skb)
 		return 0;
-	skb_dst_set_noref(skb, dst);
+	/* A route of IPsec may be released before the turn ends. */
+	if (dst_xfrm(dst))
+		skb_dst_set(skb, dst_clone(dst));
+	else
+		skb_dst_set_noref(skb, dst);
 	__skb_queue_tail(&t->out, skb);
 	return skb->len;
 }
@@ -261,20 +266,32 @@ static struct lvs_dest *lvs_late_dest(const struct lvs_turn *t, const struct lvs
 	return dest && READ_ONCE(dest->conn_flags) == IP_VS_CONN_F_MASQ ? dest : NULL;
 }
 
-/* The route to that server, or NULL. */
+/* The route to that server, or NULL.  Call lvs_ipsec_put() for it. */
 static struct dst_entry *lvs_late_server_route(struct lvs_turn *t, const struct lvs_waiter *w, struct lvs_dest *dest)
 {
+	const struct lvsd_ipvs_end source = lvs_waiter_source(w);
+	struct lvs_pkt flow = { .af = t->af, .proto = IPPROTO_TCP, .sport = source.port, .dport = w->server.port };
 	struct dst_entry *dst = w->wait.is_mine ? lvs_late_route(t, w, true) :
 				dest ? lvs_route_dest(dest, NULL) : NULL;
 
-	return dst && lvs_dst_is_local(dst, t->af) == w->wait.is_mine ? dst : NULL;
+	if (!dst || lvs_dst_is_local(dst, t->af) != w->wait.is_mine)
+		return NULL;
+	if (w->wait.is_mine)
+		return dst_xfrm(dst) ? dst_clone(dst) : dst;	/* the turn keeps its own reference */
+
+	memcpy(&flow.saddr, source.addr, sizeof(flow.saddr));
+	flow.daddr = dest->server.addr;
+	return lvs_ipsec_route(dest, dst, &flow, 0);
 }
 
 static bool lvs_late_to_server(struct lvs_turn *t, const struct lvs_waiter *w, const struct lvs_segment *s)
 {
 	const struct lvsd_ipvs_end source = lvs_waiter_source(w);
+	struct dst_entry *dst = lvs_late_server_route(t, w, lvs_late_dest(t, w));
+	bool is_sent = lvs_late_send(t, dst, &source, &w->server, s, NULL);
 
-	return lvs_late_send(t, lvs_late_server_route(t, w, lvs_late_dest(t, w)), &source, &w->server, s, NULL);
+	lvs_ipsec_put(dst);
+	return is_sent;
 }
 
 static bool lvs_late_connect(struct lvs_turn *t, const struct lvs_waiter *w)
@@ -390,6 +407,7 @@ static void lvs_late_bind(struct lvs_turn *t, struct lvs_waiter *w, const struct
 
 	t->bound = fits ? lvs_late_conn(t, w, dest, &shift) : NULL;
 	if (!t->bound) {
+		lvs_ipsec_put(dst);
 		lvs_late_reset(t, w, answer->ack);
 		if (fits || w->wait.is_mine)
 			lvs_late_refuse(t, w);
@@ -405,6 +423,7 @@ static void lvs_late_bind(struct lvs_turn *t, struct lvs_waiter *w, const struct
 		lvs_count_in(dest, lvs_late_send(t, dst, &source, &w->server, &s, w->wait.bytes + at));
 		at += s.len;
 	} while (at < w->wait.have);
+	lvs_ipsec_put(dst);
 	lvs_waiter_free(t->late, w);
 }
 
@@ -595,6 +614,9 @@ static bool lvs_late_is_far(const struct lvs_ctx *x)
 	enum ip_conntrack_info info;
 	const struct nf_conn *ct = nf_ct_get(x->skb, &info);
 
+	/* After a hand-over, the local socket would refuse our plain copy of a SYN that IPsec has protected. */
+	if (secpath_exists(x->skb))
+		return false;
 	return !(x->skb->dev->flags & IFF_LOOPBACK) && !netif_is_l3_master(x->skb->dev) && !(ct && ct->status & IPS_NAT_MASK) &&
 	       (x->pkt.af == AF_INET || !(ipv6_addr_type(&x->pkt.saddr.in6) & IPV6_ADDR_LINKLOCAL));
 }

@@ -66,6 +66,11 @@ static __always_inline bool lvs_proto_has_ports(u8 proto)
 	return proto == IPPROTO_TCP || proto == IPPROTO_UDP || proto == IPPROTO_SCTP;
 }
 
+static inline bool lvs_is_icmp(const struct lvs_pkt *pkt)
+{
+	return pkt->proto == (pkt->af == AF_INET ? IPPROTO_ICMP : IPPROTO_ICMPV6);
+}
+
 /* The beginning of nearly every packet: an IP header without options, then the ports. */
 struct lvs_usual4 {
 	struct iphdr ip;

@@ -11,6 +11,7 @@
 #include "late/hooks.h"
 #include "packet/fullnat.h"
 #include "packet/hooks.h"
+#include "packet/ipsec.h"
 #include "packet/mangle.h"
 #include "packet/output.h"
 #include "packet/relay.h"
@@ -51,8 +52,12 @@ static unsigned int lvs_fullnat_send(struct lvs_ctx *x, struct lvs_conn *cp, enu
 		nf_reset_ct(skb);
 		nf_ct_set(skb, NULL, IP_CT_UNTRACKED);
 	}
-	if (lvs_dst_is_local(dst, x->pkt.af))
+	if (lvs_dst_is_local(dst, x->pkt.af)) {
+		/* After lvs_source_clash(), the packet keeps the address of the server. */
+		if (!(READ_ONCE(cp->flags) & LVS_CONN_RELATED))
+			lvs_ipsec_make_local(x);
 		return lvs_accept_local(x, dst);
+	}
 	if (unlikely(skb_cow_head(skb, LL_RESERVED_SPACE(dst->dev))))
 		return NF_DROP;
 	skb->ignore_df = 1;
@@ -64,8 +69,10 @@ static unsigned int lvs_fullnat_send(struct lvs_ctx *x, struct lvs_conn *cp, enu
 /* With a reference; NULL: none. */
 static struct dst_entry *lvs_fullnat_client_route(const struct lvs_ctx *x, const struct lvs_conn *cp)
 {
-	return lvs_route_from(x->ns->net, cp->af, cp->proto, lvs_conn_addr(cp, LVS_VIRTUAL), cp->vport,
-			      lvs_conn_addr(cp, LVS_CLIENT), cp->cport, x->skb->mark);
+	__be16 dport = lvs_is_icmp(&x->pkt) ? lvs_ipsec_icmp_selector(x) : cp->cport;
+
+	return lvs_route_from(x->ns->net, cp->af, x->pkt.proto, lvs_conn_addr(cp, LVS_VIRTUAL), cp->vport,
+			      lvs_conn_addr(cp, LVS_CLIENT), dport, x->skb->mark);
 }
 
 static void lvs_fullnat_count_datagram(struct lvs_conn *cp, enum lvs_dir dir)
@@ -175,12 +182,32 @@ static bool lvs_fullnat_header_cares(const struct lvs_ctx *x, u32 flags)
 	return flags & LVS_CONN_PROXY && (flags & LVS_CONN_HEADER_DUE || lvs_tcp_flags(x->skb, x->pkt.l4) & LVS_TCP_SYN);
 }
 
+/* Translates the request, and sends it by @dst.  @s is its segment, unless @what is LVS_PROXY_PASS. */
+static unsigned int lvs_fullnat_request_by(struct lvs_ctx *x, struct lvs_conn *cp, struct dst_entry *dst,
+					   enum lvs_proxy_request what, const struct lvs_segment *s)
+{
+	if (unlikely(!lvs_fullnat_may_leave(x, dst)))
+		return NF_DROP;
+	lvs_nfct_alter(x->skb, cp);
+	if (what != LVS_PROXY_PASS)
+		lvs_fullnat_send_own(x, cp, s, dst);
+	if (what == LVS_PROXY_REPLACE) {
+		consume_skb(x->skb);
+		return NF_STOLEN;
+	}
+	if (unlikely(!lvs_rewrite_skb(x->skb, &x->pkt, lvs_conn_addr(cp, LVS_REAL), cp->dport, cp->in, false)))
+		return NF_DROP;
+	lvs_rewrite_client(x->skb, &x->pkt, cp->af, cp, false);
+	return lvs_fullnat_send(x, cp, LVS_DIR_IN, dst);
+}
+
 unsigned int lvs_fullnat_request(struct lvs_ctx *x, struct lvs_conn *cp)
 {
 	enum lvs_proxy_request what = LVS_PROXY_PASS;
 	u32 flags = READ_ONCE(cp->flags);
 	struct dst_entry *dst;
 	struct lvs_segment s;
+	unsigned int verdict;
 
 	if (flags & LVS_CONN_GATED && !lvs_fullnat_gate_request(x, cp))
 		return NF_DROP;
@@ -198,19 +225,13 @@ unsigned int lvs_fullnat_request(struct lvs_ctx *x, struct lvs_conn *cp)
 	dst = lvs_route_dest(cp->dest, NULL);
 	if (unlikely(!dst))
 		return lvs_no_route(x);
-	if (unlikely(!lvs_fullnat_may_leave(x, dst)))
+
+	dst = lvs_ipsec_route_nat(x, cp, dst);
+	if (unlikely(!dst))
 		return NF_DROP;
-	lvs_nfct_alter(x->skb, cp);
-	if (what != LVS_PROXY_PASS)
-		lvs_fullnat_send_own(x, cp, &s, dst);
-	if (what == LVS_PROXY_REPLACE) {
-		consume_skb(x->skb);
-		return NF_STOLEN;
-	}
-	if (unlikely(!lvs_rewrite_skb(x->skb, &x->pkt, lvs_conn_addr(cp, LVS_REAL), cp->dport, cp->in, false)))
-		return NF_DROP;
-	lvs_rewrite_client(x->skb, &x->pkt, cp->af, cp, false);
-	return lvs_fullnat_send(x, cp, LVS_DIR_IN, dst);
+	verdict = lvs_fullnat_request_by(x, cp, dst, what, &s);
+	lvs_ipsec_put(dst);
+	return verdict;
 }
 
 /* -------------------------------------------------------------- the reply -- */

@@ -21,6 +21,7 @@
 #include "lib/bytes.h"
 #include "packet/fullnat.h"
 #include "packet/icmp.h"
+#include "packet/ipsec.h"
 #include "packet/new_conn.h"
 #include "packet/output.h"
 #include "packet/retry.h"
@@ -210,8 +211,8 @@ static void lvs_icmp_renew_route(const struct lvs_ctx *x, const struct lvs_conn 
 	struct sock *sk = inet_lookup_established(lvs_tcp_table(x->ns->net), *lvs_conn_source(cp), cp->sport, cp->daddr, cp->dport, 0);
 	struct dst_entry *dst = sk && sk_fullsock(sk) ? sk_dst_get(sk) : NULL;
 
-	if (dst && !dst_xfrm(dst) && READ_ONCE(dst->obsolete) == DST_OBSOLETE_FORCE_CHK)
-		WRITE_ONCE(dst->obsolete, DST_OBSOLETE_KILL);
+	if (dst)
+		lvs_dst_make_stale(dst);
 	dst_release(dst);
 	if (sk)
 		sock_gen_put(sk);
@@ -230,10 +231,22 @@ static bool lvs_icmp_unshift(struct lvs_ctx *x, const struct lvs_quote *q, const
 	return true;
 }
 
+static unsigned int lvs_icmp_send_on(struct lvs_ctx *x, const struct lvs_quote *q, struct lvs_conn *cp, struct dst_entry *dst)
+{
+	if (!lvs_decrement_ttl(x) || lvs_too_big(x, dst_mtu(dst), true) ||
+	    !lvs_icmp_rewrite(x, q, cp, true) ||
+	    skb_cow_head(x->skb, LL_RESERVED_SPACE(dst->dev)))
+		return NF_DROP;
+	lvs_untrack(x->skb, cp);
+	x->skb->ignore_df = 1;
+	return lvs_send(x, dst);
+}
+
 static unsigned int lvs_icmp_on(struct lvs_ctx *x, const struct lvs_quote *q,
 				struct lvs_conn *cp)
 {
 	struct dst_entry *dst;
+	unsigned int verdict;
 
 	if (READ_ONCE(cp->flags) & LVS_CONN_LATE && !lvs_icmp_unshift(x, q, cp))
 		return NF_DROP;
@@ -262,13 +275,13 @@ static unsigned int lvs_icmp_on(struct lvs_ctx *x, const struct lvs_quote *q,
 		lvs_untrack(x->skb, cp);
 		return NF_ACCEPT;
 	}
-	if (!lvs_decrement_ttl(x) || lvs_too_big(x, dst_mtu(dst), true) ||
-	    !lvs_icmp_rewrite(x, q, cp, true) ||
-	    skb_cow_head(x->skb, LL_RESERVED_SPACE(dst->dev)))
+
+	dst = lvs_ipsec_route_nat(x, cp, dst);
+	if (!dst)
 		return NF_DROP;
-	lvs_untrack(x->skb, cp);
-	x->skb->ignore_df = 1;
-	return lvs_send(x, dst);
+	verdict = lvs_icmp_send_on(x, q, cp, dst);
+	lvs_ipsec_put(dst);
+	return verdict;
 }
 
 /* ------------------------------------------------------- the path of a tunnel -- */
@@ -431,6 +444,8 @@ unsigned int lvs_icmp(struct lvs_ctx *x)
 	default:
 		return NF_ACCEPT;
 	}
+	if (!lvs_ipsec_admits(x))
+		return NF_ACCEPT;
 	p = &q.pkt;
 	if (!(p->flags & LVS_PKT_PORTS))
 		return lvs_icmp_tunnel(x, &q);

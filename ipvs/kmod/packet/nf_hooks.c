@@ -19,6 +19,7 @@
 #include "late/hooks.h"
 #include "packet/fullnat.h"
 #include "packet/icmp.h"
+#include "packet/ipsec.h"
 #include "packet/mangle.h"
 #include "packet/new_conn.h"
 #include "packet/nf_hooks.h"
@@ -42,11 +43,6 @@ static __always_inline bool lvs_skip(const struct sk_buff *skb, unsigned int hoo
 	/* A raw socket that asked for its fragments to be left alone. */
 	sk = skb_to_full_sk(skb);
 	return sk && sk->sk_family == PF_INET && lvs_sock_nodefrag(sk);
-}
-
-static bool lvs_is_icmp(const struct lvs_pkt *pkt)
-{
-	return pkt->proto == (pkt->af == AF_INET ? IPPROTO_ICMP : IPPROTO_ICMPV6);
 }
 
 /* A packet that begins a connection, as far as re-use is concerned. */
@@ -352,7 +348,9 @@ static unsigned int lvs_gather(struct lvs_ctx *x)
 
 static unsigned int lvs_flow(struct lvs_ctx *x)
 {
-	return x->hook == NF_INET_FORWARD ? lvs_only_reply(x) : lvs_in_or_reply(x);
+	if (x->hook == NF_INET_FORWARD)
+		return lvs_only_reply(x);
+	return lvs_ipsec_admits(x) ? lvs_in_or_reply(x) : NF_ACCEPT;
 }
 
 /* Handles packets with IP options or extension headers, fragments, packets without ports, and

@@ -8,6 +8,7 @@
 #include <net/route.h>
 
 #include "packet/output.h"
+#include "table/route.h"
 
 void lvs_untrack(struct sk_buff *skb, const struct lvs_conn *cp)
 {
@@ -84,6 +85,9 @@ bool lvs_too_big_slow(struct lvs_ctx *x, u32 mtu, bool df_matters)
 		if (!df_matters || !(ip->frag_off & htons(IP_DF)))
 			return false;
 		icmp_send(skb, ICMP_DEST_UNREACH, ICMP_FRAG_NEEDED, htonl(mtu));
+		/* A socket of this host would not notice the new MTU; see lvs_icmp_renew_route(). */
+		if (x->hook == NF_INET_LOCAL_OUT && lvs_dst_is_local(skb_dst(skb), AF_INET))
+			lvs_dst_make_stale(skb_dst(skb));
 		return true;
 	}
 #if IS_ENABLED(CONFIG_IPV6)

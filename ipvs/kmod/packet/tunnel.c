@@ -11,6 +11,7 @@
 #include <net/udp.h>
 
 #include "fastpath/hooks.h"
+#include "packet/ipsec.h"
 #include "packet/output.h"
 #include "packet/tunnel.h"
 #include "table/route.h"
@@ -100,7 +101,6 @@ static void lvs_outer_from_inner(struct lvs_ctx *x, struct lvs_outer *o)
 
 		tos = ip->tos;
 		o->ttl = ip->ttl;
-		o->inner_proto = IPPROTO_IPIP;
 		if (READ_ONCE(x->ns->sysctl.pmtu_disc))
 			o->df = ip->frag_off & htons(IP_DF);
 	} else {
@@ -108,7 +108,6 @@ static void lvs_outer_from_inner(struct lvs_ctx *x, struct lvs_outer *o)
 
 		tos = ipv6_get_dsfield(ip);
 		o->ttl = ip->hop_limit;
-		o->inner_proto = IPPROTO_IPV6;
 	}
 	o->tos = INET_ECN_encapsulate(tos, tos);
 }
@@ -248,8 +247,6 @@ static unsigned int lvs_encapsulate(struct lvs_ctx *x, struct dst_entry *dst, st
 
 	if (skb_cow_head(skb, LL_RESERVED_SPACE(dst->dev) + lvs_tunnel_overhead(o)))
 		return NF_DROP;
-	if (o->type == IP_VS_CONN_F_TUNNEL_TYPE_GUE)
-		o->src_port = udp_flow_src_port(x->ns->net, skb, 0, 0, false);
 	skb_set_transport_header(skb, (int)x->pkt.l4);
 	if (iptunnel_handle_offloads(skb, lvs_gso_type(o)))
 		return NF_DROP;
@@ -322,6 +319,49 @@ static noinline unsigned int lvs_tunnel_segments(const struct lvs_ctx *merged, s
 	return NF_STOLEN;
 }
 
+/* lvs_ipsec_route() for the outer packet. */
+static struct dst_entry *lvs_tunnel_ipsec_route(const struct lvs_ctx *x, struct lvs_conn *cp, struct dst_entry *dst,
+						const struct lvs_outer *o)
+{
+	struct lvs_pkt flow = { .af = (u8)o->af, .proto = o->inner_proto, .saddr = o->saddr, .daddr = o->daddr };
+
+	if (o->type == IP_VS_CONN_F_TUNNEL_TYPE_GUE) {
+		flow.proto = IPPROTO_UDP;
+		flow.sport = o->src_port;
+		flow.dport = o->port;
+	} else if (o->type == IP_VS_CONN_F_TUNNEL_TYPE_GRE) {
+		flow.proto = IPPROTO_GRE;
+	}
+
+	/* IPsec segments a merged packet, which needs a device.  A packet of this host has none yet. */
+	if (!x->skb->dev)
+		x->skb->dev = dst->dev;
+	return lvs_ipsec_route_packet(x, cp, dst, &flow);
+}
+
+static unsigned int lvs_tunnel_send(struct lvs_ctx *x, struct lvs_conn *cp, struct dst_entry *dst, struct lvs_outer *o)
+{
+	unsigned int verdict;
+
+	/* The fast path has already checked the size. */
+	if (!lvs_decrement_ttl(x) ||
+	    (!x->fast && !lvs_tunnel_fits(x, o->af, lvs_tunnel_mtu(cp->dest, dst_mtu(dst)))))
+		return NF_DROP;
+	lvs_outer_from_inner(x, o);
+	/* Conntrack tracks the outer packet as a separate flow. */
+	if (READ_ONCE(cp->flags) & IP_VS_CONN_F_NFCT &&
+	    nf_conntrack_confirm(x->skb) != NF_ACCEPT)
+		return NF_DROP;
+	nf_reset_ct(x->skb);
+	x->candidate = false;
+	if (x->hook == NF_INET_LOCAL_IN && x->ns->fast && !x->fast)
+		lvs_fast_passed(x, cp, LVS_DIR_IN, dst);
+	verdict = lvs_encapsulate(x, dst, o);
+	if (x->candidate)
+		lvs_fast_sent();
+	return verdict;
+}
+
 unsigned int lvs_xmit_tunnel(struct lvs_ctx *x, struct lvs_conn *cp)
 {
 	struct lvs_dest *dest = cp->dest;
@@ -346,21 +386,15 @@ unsigned int lvs_xmit_tunnel(struct lvs_ctx *x, struct lvs_conn *cp)
 	o.port = READ_ONCE(dest->tun_port);
 	o.csum = lvs_tunnel_sums(dest);
 	o.daddr = dest->server.addr;
-	/* The fast path has already checked the size. */
-	if (!lvs_decrement_ttl(x) ||
-	    (!x->fast && !lvs_tunnel_fits(x, o.af, lvs_tunnel_mtu(dest, dst_mtu(dst)))))
+	o.inner_proto = x->pkt.af == AF_INET ? IPPROTO_IPIP : IPPROTO_IPV6;
+	if (o.type == IP_VS_CONN_F_TUNNEL_TYPE_GUE)
+		o.src_port = udp_flow_src_port(x->ns->net, x->skb, 0, 0, false);
+
+	if (lvs_ipsec_is_on(x->ns->net, XFRM_POLICY_OUT))
+		dst = lvs_tunnel_ipsec_route(x, cp, dst, &o);
+	if (unlikely(!dst))
 		return NF_DROP;
-	lvs_outer_from_inner(x, &o);
-	/* Conntrack tracks the outer packet as a separate flow. */
-	if (READ_ONCE(cp->flags) & IP_VS_CONN_F_NFCT &&
-	    nf_conntrack_confirm(x->skb) != NF_ACCEPT)
-		return NF_DROP;
-	nf_reset_ct(x->skb);
-	x->candidate = false;
-	if (x->hook == NF_INET_LOCAL_IN && x->ns->fast && !x->fast)
-		lvs_fast_passed(x, cp, LVS_DIR_IN, dst);
-	verdict = lvs_encapsulate(x, dst, &o);
-	if (x->candidate)
-		lvs_fast_sent();
+	verdict = lvs_tunnel_send(x, cp, dst, &o);
+	lvs_ipsec_put(dst);
 	return verdict;
 }

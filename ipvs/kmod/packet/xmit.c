@@ -15,6 +15,7 @@
 #include "helper/hooks.h"
 #include "late/hooks.h"
 #include "packet/fullnat.h"
+#include "packet/ipsec.h"
 #include "packet/mangle.h"
 #include "packet/output.h"
 #include "packet/retry.h"
@@ -131,32 +132,41 @@ unsigned int lvs_xmit(struct lvs_ctx *x, struct lvs_conn *cp)
 {
 	u32 fwd = lvs_conn_fwd(cp);
 	struct dst_entry *dst;
+	unsigned int verdict;
 
 	if ((fwd != IP_VS_CONN_F_MASQ && fwd != IP_VS_CONN_F_DROUTE) || unlikely(!cp->dest))
 		return lvs_xmit_other(x, cp);
 	dst = lvs_route_dest(cp->dest, NULL);
 	if (unlikely(!dst))
 		return lvs_no_route(x);
-	return lvs_xmit_routed(x, cp, dst);
+
+	/* Direct routing only changes the link's address.  No policy can tell to which server such a packet goes. */
+	if (fwd == IP_VS_CONN_F_MASQ)
+		dst = lvs_ipsec_route_nat(x, cp, dst);
+	if (unlikely(!dst))
+		return NF_DROP;
+	verdict = lvs_xmit_routed(x, cp, dst);
+	lvs_ipsec_put(dst);
+	return verdict;
 }
 
 /* ---------------------------------------------------------------- the reply -- */
 
 /*
- * The packet's source is now the virtual address.  Policy rules or multipath may then choose another
- * route.  Without them the route does not depend on the source, so it is kept.
+ * The packet's source is now the virtual address.  Policy rules, multipath or IPsec may then choose
+ * another route.  Without them the route does not depend on the source, so it is kept.
  */
 bool lvs_reroute(struct lvs_ctx *x)
 {
 	struct net *net = x->ns->net;
-	bool local = x->hook == NF_INET_LOCAL_OUT;
+	bool always = x->hook == NF_INET_LOCAL_OUT || lvs_ipsec_is_on(net, XFRM_POLICY_OUT);
 
-	if (x->hook == NF_INET_LOCAL_IN || (!local && !READ_ONCE(x->ns->sysctl.snat_reroute)))
+	if (x->hook == NF_INET_LOCAL_IN || (!always && !READ_ONCE(x->ns->sysctl.snat_reroute)))
 		return true;
 	if (x->pkt.af == AF_INET) {
 #ifdef CONFIG_IP_MULTIPLE_TABLES
 		/* The record-route option takes its address from the route. */
-		if (!local && !net->ipv4.fib_has_custom_rules &&
+		if (!always && !net->ipv4.fib_has_custom_rules &&
 		    !(x->pkt.flags & LVS_PKT_OPTIONS) &&
 		    lvs_has_one_path(net, x->skb, &x->pkt))
 			return true;
@@ -164,7 +174,7 @@ bool lvs_reroute(struct lvs_ctx *x)
 		return !ip_route_me_harder(net, x->skb->sk, x->skb, RTN_LOCAL);
 	}
 #if IS_ENABLED(CONFIG_IPV6)
-	if (!local && !fib6_has_custom_rules(net) && lvs_has_one_path(net, x->skb, &x->pkt))
+	if (!always && !fib6_has_custom_rules(net) && lvs_has_one_path(net, x->skb, &x->pkt))
 		return true;
 	return !ip6_route_me_harder(net, x->skb->sk, x->skb);
 #else
@@ -201,6 +211,9 @@ unsigned int lvs_reply(struct lvs_ctx *x, struct lvs_conn *cp)
 	}
 	lvs_conn_packet(x, cp, LVS_DIR_OUT);
 	if (unlikely(!lvs_reroute(x)))
+		return NF_DROP;
+	/* The kernel has checked the size without IPsec.  The error goes to the virtual address, and so to the server. */
+	if (unlikely(dst_xfrm(skb_dst(skb))) && x->hook == NF_INET_FORWARD && lvs_too_big(x, dst_mtu(skb_dst(skb)), true))
 		return NF_DROP;
 	lvs_untrack(skb, cp);
 	skb->ipvs_property = 1;

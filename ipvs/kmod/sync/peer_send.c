@@ -2,7 +2,6 @@
 /* Sends connection records to the peers.  See sync.h. */
 #include <net/ip.h>
 #include <net/ip6_checksum.h>
-#include <net/ip6_route.h>
 #include <net/udp.h>
 
 #include "conn/udp_ports.h"
@@ -11,6 +10,7 @@
 #include "sync/record.h"
 #include "sync/stream.h"
 #include "table/objects.h"
+#include "table/route.h"
 
 enum {
 	LVS_SEND_BURST = 16,		/* datagrams to one peer, while bottom halves are off */
@@ -37,7 +37,8 @@ static void lvs_send_udp(struct sk_buff *skb)
 
 static void lvs_send4(const struct lvs_peers *g, struct sk_buff *skb, __be32 to)
 {
-	struct flowi4 fl4 = { .flowi4_oif = g->ifindex, .flowi4_proto = IPPROTO_UDP, .saddr = g->own.ip, .daddr = to };
+	struct flowi4 fl4 = { .flowi4_oif = g->ifindex, .flowi4_proto = IPPROTO_UDP, .saddr = g->own.ip, .daddr = to,
+			      .fl4_sport = htons(LVS_SYNC_PORT), .fl4_dport = htons(LVS_SYNC_PORT) };
 	struct rtable *rt = ip_route_output_key(g->ns->net, &fl4);
 	struct iphdr *ip;
 
@@ -59,12 +60,13 @@ static void lvs_send4(const struct lvs_peers *g, struct sk_buff *skb, __be32 to)
 static void lvs_send6(const struct lvs_peers *g, struct sk_buff *skb, const struct in6_addr *to)
 {
 #if IS_ENABLED(CONFIG_IPV6)
-	struct flowi6 fl6 = { .flowi6_oif = g->ifindex, .flowi6_proto = IPPROTO_UDP, .saddr = g->own.in6, .daddr = *to };
-	struct dst_entry *dst = ip6_route_output(g->ns->net, NULL, &fl6);
+	struct flowi6 fl6 = { .flowi6_oif = g->ifindex, .flowi6_proto = IPPROTO_UDP, .saddr = g->own.in6, .daddr = *to,
+			      .fl6_sport = htons(LVS_SYNC_PORT), .fl6_dport = htons(LVS_SYNC_PORT) };
+	struct dst_entry *dst = lvs_route_flow6(g->ns->net, &fl6);
 	struct ipv6hdr *ip;
 
 	skb_dst_set(skb, dst);
-	if (!dst->error) {
+	if (dst) {
 		udp6_set_csum(false, skb, &g->own.in6, to, (int)skb->len);
 		ip = skb_push(skb, sizeof(*ip));
 		skb_reset_network_header(skb);

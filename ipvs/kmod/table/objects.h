@@ -92,6 +92,7 @@ struct lvs_dest {
 	struct lvs_node real;		/* ns->real */
 	struct lvs_sources __rcu *sources;	/* NULL: no full NAT */
 	atomic_long_t no_port;		/* connections that it could not take for lack of a port */
+	atomic_long_t ipsec_drops;	/* packets to it or from it that an IPsec policy has stopped */
 	struct lvs_counts zero;
 	struct lvs_health health;
 	struct lvs_stats_block *cells;	/* the block that contains @stats */

@@ -87,6 +87,18 @@ struct dst_entry *lvs_route_to(struct net *net, u16 af, const union nf_inet_addr
 	return dst;
 }
 
+struct dst_entry *lvs_route_flow6(struct net *net, struct flowi6 *fl6)
+{
+	struct dst_entry *dst = ip6_route_output(net, NULL, fl6);
+
+	if (dst->error) {
+		dst_release(dst);
+		return NULL;
+	}
+	dst = xfrm_lookup_route(net, dst, flowi6_to_flowi(fl6), NULL, 0);
+	return IS_ERR(dst) ? NULL : dst;
+}
+
 struct dst_entry *lvs_route_from(struct net *net, u8 af, u8 proto, const __be32 *saddr, __be16 sport, const __be32 *daddr,
 				 __be16 dport, u32 mark)
 {
@@ -110,12 +122,7 @@ struct dst_entry *lvs_route_from(struct net *net, u8 af, u8 proto, const __be32 
 		fl6.fl6_dport = dport;
 		memcpy(&fl6.saddr, saddr, sizeof(fl6.saddr));
 		memcpy(&fl6.daddr, daddr, sizeof(fl6.daddr));
-		dst = ip6_route_output(net, NULL, &fl6);
-		/* With IPv4, the route lookup applies the IPsec policies itself. */
-		if (!dst->error)
-			dst = xfrm_lookup_route(net, dst, flowi6_to_flowi(&fl6), NULL, 0);
-		if (IS_ERR(dst))
-			return NULL;
+		return lvs_route_flow6(net, &fl6);
 	}
 	if (!dst->error)
 		return dst;

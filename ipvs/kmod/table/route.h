@@ -25,7 +25,9 @@ static __always_inline struct dst_entry *lvs_route_dest(struct lvs_dest *dest,
 /* A route to anywhere, with a reference; NULL: none. */
 struct dst_entry *lvs_route_to(struct net *net, u16 af, const union nf_inet_addr *daddr,
 			       union nf_inet_addr *saddr);
-/* The route of a packet that this host sends from @saddr, with a reference; NULL: none. */
+/* ip6_route_output() with the IPsec policies, which IPv4's lookup applies itself.  With a reference; NULL: none. */
+struct dst_entry *lvs_route_flow6(struct net *net, struct flowi6 *fl6);
+/* The route of a packet that this host sends from @saddr, with IPsec and with a reference; NULL: none. */
 struct dst_entry *lvs_route_from(struct net *net, u8 af, u8 proto, const __be32 *saddr, __be16 sport, const __be32 *daddr,
 				 __be16 dport, u32 mark);
 /* Does this host receive the packets to @addr? */
@@ -51,6 +53,9 @@ static __always_inline bool lvs_dst_is_direct(const struct dst_entry *dst, u8 af
 {
 	if (dst->error || dst_xfrm(dst) || dst->lwtstate || dst->dev->flags & IFF_LOOPBACK || netif_is_l3_master(dst->dev))
 		return false;
+	/* Such a route holds the packets until IPsec has keys. */
+	if (dst->flags & DST_XFRM_QUEUE)
+		return false;
 	if (af == AF_INET)
 		return container_of(dst, struct rtable, dst)->rt_type == RTN_UNICAST;
 	return !(container_of(dst, struct rt6_info, dst)->rt6i_flags & (RTF_LOCAL | RTF_ANYCAST));
@@ -71,6 +76,13 @@ static __always_inline const struct lvs_route *lvs_route_direct(const struct net
 	const struct lvs_route *rt = rcu_dereference(dest->route);
 
 	return likely(rt && rt->is_direct && lvs_dst_holds(net, rt->dst, rt->cookie, af)) ? rt : NULL;
+}
+
+/* Makes the sockets that hold the IPv4 route @dst look it up again. */
+static inline void lvs_dst_make_stale(struct dst_entry *dst)
+{
+	if (!dst_xfrm(dst) && READ_ONCE(dst->obsolete) == DST_OBSOLETE_FORCE_CHK)
+		WRITE_ONCE(dst->obsolete, DST_OBSOLETE_KILL);
 }
 
 /* The cookie that dst_check() needs for a route. */

@@ -338,6 +338,7 @@ enum lvsd_ipvs_dest_attr {
 	LVSD_IPVS_DEST_ATTR_PROXY,		/* u32: the version of the PROXY protocol, 1 or 2 */
 	LVSD_IPVS_DEST_ATTR_NO_PORT,		/* u64, only in dumps: connections refused for lack of a port */
 	LVSD_IPVS_DEST_ATTR_IDLE_TIMEOUT,	/* u32: seconds */
+	LVSD_IPVS_DEST_ATTR_IPSEC_DROPS,	/* u64, only in dumps and unless 0: packets to or from it that IPsec stopped */
 	LVSD_IPVS_DEST_ATTR_END,
 };
 

@@ -33,7 +33,7 @@ const char* fast_path_cause(ipvs::FastPath::Cause cause) {
         case Cause::rules:
             return "first packets take the whole stack, because the host has used policy routing";
         case Cause::ipsec:
-            return "first replies and protected packets take the whole stack, because of IPsec";
+            return "first packets and protected ones take the whole stack, because of IPsec";
         case Cause::rp_filter:
             return "first packets take the whole stack, because rp_filter must check their interface";
         case Cause::client_route:

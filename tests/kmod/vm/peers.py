@@ -34,10 +34,15 @@ class Peers:
     def close(self) -> None:
         self.family.close()
 
-    def set(self, own: str | None, peers=(), key: bytes | None = None, multicast: bool = False) -> int:
-        """Returns the errno."""
+    def set(self, own: str | None, peers=(), key: bytes | None = None, multicast: bool = False, ranks=()) -> int:
+        """Returns the errno. `ranks`: the addresses of all directors in the order of their shares, if they are all active."""
         pairs = [("OWN_ADDRESS", ipaddress.ip_address(own).packed)] if own else []
-        pairs += [("PEER_ADDRESS", ipaddress.ip_address(peer).packed) for peer in peers]
+        if ranks:
+            pairs += [("SHARES", struct.pack("=I", len(ranks))), ("OWN_RANK", struct.pack("=I", ranks.index(own)))]
+        for peer in peers:
+            pairs.append(("PEER_ADDRESS", ipaddress.ip_address(peer).packed))
+            if ranks:
+                pairs.append(("PEER_RANK", struct.pack("=I", ranks.index(peer))))
         pairs += [("KEY", key)] * (key is not None) + [("MULTICAST", b"")] * multicast
         return self.family.ask(COMMANDS.index("SET_PEERS"), [(ATTRIBUTES.index(name), value) for name, value in pairs])[0]
 

@@ -141,6 +141,8 @@ CHANGES = {
     "a rule by port": (TABLE, "{ip} rule add iif sa ipproto udp dport 1000 prohibit"),
     "a rule by DSCP": (TABLE, "{ip} rule add iif sa tos 0x10 prohibit"),
     "IPsec out": ("", "ip xfrm policy add dst {client} dir out action block"),
+    "IPsec in": ("", "ip xfrm policy add src {client} dir in action block"),
+    "IPsec to the server": ("", "ip xfrm policy add dst {server} dir out action block"),
     "IPsec fwd": ("", "ip xfrm policy add dst {client} dir fwd action block"),
     "IPsec's exception goes": ("ip xfrm policy add dst {client} dir out priority 1; ip xfrm policy add dst {clients} dir out priority 2 action block",
                                "ip xfrm policy del dst {client} dir out"),
@@ -206,7 +208,7 @@ def test_a_service_on_the_loopback_address_stays_inside():
 
 
 @pytest.mark.parametrize("cause, slow, change", [
-    ("RULES", 2, "{ip} rule add fwmark 9 table 7"), ("IPSEC", 1, "ip xfrm policy add dst 203.0.113.1 dir out action block"),
+    ("RULES", 2, "{ip} rule add fwmark 9 table 7"), ("IPSEC", 2, "ip xfrm policy add dst 203.0.113.1 dir out action block"),
     ("CLIENT_ROUTE", 1, MULTIPATH)], ids=["rules", "ipsec", "multipath"])
 @families
 def test_only_the_first_packets_take_the_stack_and_the_cause_is_named(family, cause, slow, change):

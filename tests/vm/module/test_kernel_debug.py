@@ -22,7 +22,7 @@ from churn import kernel_complaints, take_down  # noqa: E402  (the path comes fi
 
 from labkit.waiting import wait_for  # noqa: E402
 
-LAB = {"size": "long", "kernels": ["debug"], "ipvs": "bundled", "memory": 2048, "timeout": 14200}  # for all limits below
+LAB = {"size": "long", "kernels": ["debug"], "ipvs": "bundled", "memory": 2048, "timeout": 16000}  # for all limits below
 LEAKS = Path("/sys/kernel/debug/kmemleak")
 LEAST_AGE = 5.5  # seconds: kmemleak does not report what is younger
 
@@ -128,9 +128,16 @@ def test_late_binding():
 
 @pytest.mark.timeout(1800)
 def test_full_nat():
-    """This kernel has no IPsec and no Multipath TCP, and is too slow to use up the ports in a minute."""
+    """This kernel has no Multipath TCP, and is too slow to use up the ports in a minute."""
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", *sorted(Path(__file__).parent.glob("test_fullnat*.py")), "-k",
-        "not (ipsec or multipath or real_servers or ports_run_out or 100000 or queries_a_second)")
+        "not (multipath or real_servers or ports_run_out or 100000 or queries_a_second)")
+    assert not kernel_complaints()
+
+
+@pytest.mark.timeout(1800)
+def test_ipsec():
+    """This kernel has no AH."""
+    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_ipsec.py"), "-k", "not authentication")
     assert not kernel_complaints()
 
 

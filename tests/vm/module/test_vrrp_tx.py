@@ -12,6 +12,7 @@ import time
 
 import pytest
 
+from labkit import ipsec
 from labkit.director import Director
 from labkit.loading import load
 from labkit.paths import ROOT, TESTS
@@ -105,6 +106,17 @@ def test_a_stall_of_150_ms_loses_nothing(cluster, way):
     adverts.until(time.time() + 0.15)
     first.process.send(signal.SIGCONT)
     assert_nothing_moved(first, second, adverts, changes)
+
+
+@pytest.mark.parametrize("version", (4, 6))
+def test_unicast_adverts_obey_ipsec(cluster, version):
+    first, second = pair(cluster, extra=WAYS["unicast"])
+    leg = ipsec.Leg(first.node, first.node.address(version), second.node, second.node.address(version), VRRP)
+    assert second.stop() == 0
+    first.process.send(signal.SIGSTOP)
+    with ipsec.policies(first.node, f"policy add {leg.selector()} dir out action block"), ipsec.no_plain_packets(leg):
+        wait_for(lambda: ipsec.counter(first.node, "XfrmOutPolBlock") > 0, 10, "the policy stops the adverts of the module")
+    first.process.send(signal.SIGCONT)
 
 
 def test_a_crash_and_a_restart_lose_nothing(cluster):
