@@ -56,7 +56,10 @@ std::vector<std::uint8_t> tcp_packet(const Endpoint& from, const Endpoint& to, s
 
 void tickle(const Endpoint& from, const Endpoint& to, std::vector<Segment>& out) {
     if (from.address.family() == to.address.family())
-        out.push_back({from.address, to.address, tcp_packet(from, to, 0, kAck)});
+        out.push_back({.own = from.address,
+                       .next_hop = to.address,
+                       .packet = tcp_packet(from, to, 0, kAck),
+                       .is_from_own = true});
 }
 
 }  // namespace
@@ -123,6 +126,10 @@ std::vector<TcpSession> SessionList::take() {
     for (const auto& [ends, session] : std::exchange(sessions_, {}))
         out.push_back(session);
     return out;
+}
+
+std::span<const std::uint8_t> Segment::tcp() const {
+    return std::span(packet).last(kTcpHeader);
 }
 
 void Resets::add(std::vector<TcpSession> sessions) {

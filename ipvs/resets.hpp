@@ -59,6 +59,9 @@ struct Segment {
     IpAddress own;       // send it only if this host has this address
     IpAddress next_hop;  // route it to this address; with direct routing it is not the packet's destination
     std::vector<std::uint8_t> packet;  // with its IP header
+    bool is_from_own = false;          // `own` is its source, and `next_hop` its destination
+
+    [[nodiscard]] std::span<const std::uint8_t> tcp() const;  // the packet without its IP header
 };
 
 class Resets {

@@ -12,6 +12,7 @@ from contextlib import suppress
 
 import pytest
 
+from labkit import ipsec
 from labkit.director import Director
 from labkit.health import lvsctl_of
 from labkit.ipvs_modules import is_ours
@@ -181,6 +182,24 @@ def test_servers_stand_anywhere(make_cluster, serve):
     assert ("the kernel's IPVS module and nftables" in director.screen()) != is_ours()
     assert "10.0.0.11:7" in cluster["d1"].run(["ipvsadm", "-Lnc"]).stdout
     cluster["d1"].run(["sh", "-c", "nft list ruleset | unshare --net nft -f -"])  # as a saved firewall at the next boot
+
+
+@pytest.mark.parametrize("version", (4, 6))
+def test_requests_and_the_resets_of_lvsd_obey_ipsec(make_cluster, serve, version):
+    cluster = make_cluster(site())
+    serve(cluster["s3"])
+    vip, ends = {4: (VIP, (f"{VIP}:80", "192.0.2.13:7")), 6: (VIP6, (f"[{VIP6}]:80", "[2001:db8::13]:7"))}[version]
+    config = router() + service("web", *ends, f'source_addresses = ["{vip}"]\ndrain_timeout = "1s"')
+    director = master(cluster["d1"], config)
+    wait_for(lambda: seen_from(cluster["c1"], vip, 80) == vip, 60, "the service works")
+
+    leg = ipsec.Leg(cluster["d1"], vip, cluster["s3"], cluster["s3"].address(version), socket.IPPROTO_TCP)
+    with ipsec.protected(leg), connect(cluster["c1"], vip, 80) as session:
+        assert source_of(session) == vip
+        director.accept(config.replace(':7"', ':8"'))
+        with pytest.raises(ConnectionResetError):
+            session.recv(1)
+        wait_for(lambda: not cluster["s3"].run(["ss", "-Htn", "state", "established"]).stdout, 30, "the server's end is reset")
 
 
 def test_a_session_outlives_reloads_and_a_restart(make_cluster, serve):

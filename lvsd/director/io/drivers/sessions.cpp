@@ -4,6 +4,7 @@
 #include <linux/filter.h>
 #include <netinet/in.h>
 
+#include <cstring>
 #include <fstream>
 
 #include "lvsd/base/messages.hpp"
@@ -71,12 +72,36 @@ std::vector<sock_filter> filter_for(Family family, const std::set<std::uint16_t>
     return out;
 }
 
+// `socket` is a raw socket for TCP. The kernel writes the IP header, so IPsec policies see the source and the protocol.
+void send_from_own_address(int socket, const ipvs::Segment& segment) {
+    auto to = socket_address({segment.next_hop, 0});
+    iovec data{const_cast<std::uint8_t*>(segment.tcp().data()), segment.tcp().size()};
+    msghdr message{};
+    message.msg_name = &to.storage;
+    message.msg_namelen = to.size;
+    message.msg_iov = &data;
+    message.msg_iovlen = 1;
+
+    ControlBuffer control{};
+    if (segment.own.is_v4()) {
+        in_pktinfo source{};
+        std::memcpy(&source.ipi_spec_dst, segment.own.bytes().data(), sizeof source.ipi_spec_dst);
+        put_control(message, control, IPPROTO_IP, IP_PKTINFO, source);
+    } else {
+        in6_pktinfo source{};
+        std::memcpy(&source.ipi6_addr, segment.own.bytes().data(), sizeof source.ipi6_addr);
+        put_control(message, control, IPPROTO_IPV6, IPV6_PKTINFO, source);
+    }
+
+    (void)::sendmsg(socket, &message, 0);
+}
+
 }  // namespace
 
 struct SessionResetter::Sockets {
     Family family;
-    Fd sender;
-    asio::posix::stream_descriptor receiver;
+    Fd sender;                                // sends in the name of a client
+    asio::posix::stream_descriptor receiver;  // also sends the tickles
     std::set<std::uint16_t> ports{};
 };
 
@@ -116,6 +141,8 @@ void SessionResetter::open(Family family, const std::set<std::uint16_t>& ports) 
         if (receiver < 0) return warn(to_string(fail_errno(errno, "open a raw socket").error()));
         constexpr int kBuffer = 4 << 20;  // bytes; it only matters if thousands of clients answer at once
         set_option(receiver, SOL_SOCKET, SO_RCVBUFFORCE, kBuffer);
+        set_option(receiver, SOL_SOCKET, SO_SNDBUFFORCE, kBuffer);
+        if (family == Family::ipv6) set_option(receiver, IPPROTO_IPV6, IPV6_FREEBIND, 1);  // for a local route
         set_option(sender.get(), SOL_SOCKET, SO_SNDBUFFORCE, kBuffer);
         watch(sockets_[family] = std::make_shared<Sockets>(
                   Sockets{family, std::move(sender), asio::posix::stream_descriptor(loop_, receiver)}));
@@ -156,11 +183,18 @@ void SessionResetter::receive(Sockets& sockets) {
 // A backup sends nothing. An error counts as a loss.
 void SessionResetter::send(const std::vector<ipvs::Segment>& segments) {
     std::map<IpAddress, bool> is_own;
-    for (const auto& [own, next_hop, packet] : segments) {
+    for (const auto& segment : segments) {
+        const auto& own = segment.own;
         if (!is_own.contains(own)) is_own[own] = is_local_address(own);
         if (!is_own[own] || !sockets_.contains(own.family())) continue;
-        const auto to = socket_address({next_hop, 0});
-        (void)::sendto(sockets_.at(own.family())->sender.get(), packet.data(), packet.size(), 0, to.get(), to.size);
+
+        auto& sockets = *sockets_.at(own.family());
+        if (segment.is_from_own) {
+            send_from_own_address(sockets.receiver.native_handle(), segment);
+        } else {
+            const auto to = socket_address({segment.next_hop, 0});
+            (void)::sendto(sockets.sender.get(), segment.packet.data(), segment.packet.size(), 0, to.get(), to.size);
+        }
     }
 }
 
