@@ -99,6 +99,7 @@ struct Dest {
     // Read from the kernel, ignored by diff():
     std::uint32_t active_connections = 0, inactive_connections = 0, persistent_connections = 0;
     std::uint64_t source_port_exhausted = 0;  // connections refused for lack of a port of `sources`
+    std::uint64_t ipsec_drops = 0;            // our module: packets to or from it that an IPsec policy has stopped
     Counters counters;
 };
 

@@ -145,6 +145,7 @@ Result<std::pair<DestKey, Dest>> parse_dest(const Message& message, Family servi
     Dest dest;
     dest.settings = parse_dest_settings(nest, family);
     dest.source_port_exhausted = nest.number<std::uint64_t>(LVSD_IPVS_DEST_ATTR_NO_PORT).value_or(0);
+    dest.ipsec_drops = nest.number<std::uint64_t>(LVSD_IPVS_DEST_ATTR_IPSEC_DROPS).value_or(0);
     dest.active_connections = nest.number<std::uint32_t>(IPVS_DEST_ATTR_ACTIVE_CONNS).value_or(0);
     dest.inactive_connections = nest.number<std::uint32_t>(IPVS_DEST_ATTR_INACT_CONNS).value_or(0);
     dest.persistent_connections = nest.number<std::uint32_t>(IPVS_DEST_ATTR_PERSIST_CONNS).value_or(0);

@@ -25,6 +25,9 @@ constexpr std::array kCauses{
              "service {1} is at `max_connections`, so new clients get no response",
              "in the last minute no place became free within `queue_timeout`",
              "lvsctl clients  # block one that has many connections, or raise the limit"},
+    CauseRow{Cause::ipsec, AlertKind::no_answers, "an IPsec policy of this director drops the packets of {1}",
+             "it blocks {0}, it has no keys, or that server answers without IPsec",
+             "ip xfrm policy; cat /proc/net/xfrm_stat  # both ends must cover the source address"},
     CauseRow{Cause::starting, AlertKind::starting, "lvsd is starting, and cannot show its services and routers yet",
              "it reads the kernel's table and looks up host names", "journalctl -u lvsd -n 20"},
     CauseRow{Cause::resuming, AlertKind::takeover_pending,
@@ -189,7 +192,8 @@ Alert alert_of(const Problem& problem, const Cluster& cluster) {
         return fmt::format(fmt::runtime(text), problem.detail, problem.subject, command_for_other_key(cluster));
     };
     const bool is_about_service = problem.cause == Cause::obstacle || problem.cause == Cause::overloaded ||
-                                  problem.cause == Cause::no_certificate || problem.cause == Cause::max_connections;
+                                  problem.cause == Cause::no_certificate || problem.cause == Cause::max_connections ||
+                                  problem.cause == Cause::ipsec;
     return {.summary = filled(row.summary),
             .detail = filled(row.detail),
             .command = filled(row.command),

@@ -13,6 +13,7 @@ enum class Cause : std::uint8_t {
     listen,
     obstacle,         // subject: the service
     max_connections,  // likewise
+    ipsec,            // subject: the service; detail: a server
     starting,
     resuming,
     no_lease,  // subject: the addresses

@@ -31,6 +31,7 @@ void FailedClients::read_service(Time now, const ipvs::ServiceKey& key, const ip
         auto& entry = entries_[key][at];
         if (before && before.mapped().contains(at)) entry = before.mapped().at(at);
         const auto last = std::exchange(entry.last, dest);
+        if (has_read_) entry.ipsec.update(now, last, dest);
         if (dest.source_port_exhausted > last.source_port_exhausted && has_read_)
             entry.failures.last_source_port_exhausted = now;
         if (counters.in_packets < last.counters.in_packets)  // the counters were set to zero
@@ -46,6 +47,29 @@ void FailedClients::read_service(Time now, const ipvs::ServiceKey& key, const ip
         entry.failures.unanswered =
             is_answered && is_sure && dest.settings.forward == ipvs::Forward::nat ? std::min(connections, packets) : 0;
     }
+}
+
+// A few drops among many packets are no outage: the keys were being negotiated, or somebody has forged a reply.
+void FailedClients::IpsecStreak::update(Time now, const ipvs::Dest& before, const ipvs::Dest& after) {
+    const auto growth = [](std::uint64_t from, std::uint64_t to) { return to - std::min(from, to); };
+    const auto dropped = growth(before.ipsec_drops, after.ipsec_drops);
+    const auto requests = growth(before.counters.in_packets, after.counters.in_packets);
+
+    if (2 * dropped > requests) {
+        drops += dropped;
+        last_drop = now;
+    } else if (requests != 0 || now - last_drop > std::chrono::minutes(1)) {
+        drops = 0;
+    }
+}
+
+std::optional<Endpoint> FailedClients::stopped_by_ipsec(const ipvs::ServiceKey& service) const {
+    constexpr std::uint64_t kEnoughDrops = 3;
+    if (!entries_.contains(service)) return std::nullopt;
+
+    for (const auto& [server, entry] : entries_.at(service))
+        if (entry.ipsec.drops >= kEnoughDrops) return server.address;
+    return std::nullopt;
 }
 
 void FailedClients::forget_unanswered(const ipvs::ServiceKey& service) {

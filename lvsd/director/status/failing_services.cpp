@@ -43,11 +43,25 @@ void mark_if_kernel_fails(const Readings& readings, state::Service& service) {
         state::mark_as_failing(service, readings.daemon.self_check_error);
 }
 
+void mark_if_ipsec_drops(const Readings& readings, const engine::Engine& engine, state::Service& service,
+                         state::Problems& problems) {
+    if (readings.failed_clients == nullptr || service.is_leaving) return;
+
+    for (const auto& key : engine.service(service.name)->keys) {
+        const auto server = readings.failed_clients->stopped_by_ipsec(key);
+        if (!server) continue;
+        problems.push_back({state::Cause::ipsec, to_string(*server), service.name});
+        state::mark_as_failing(service, "IPsec drops its packets");
+        return;
+    }
+}
+
 }  // namespace
 
 void mark_failing_services(const Readings& readings, const engine::Engine& engine, state::Snapshot& snapshot,
                            state::Problems& problems) {
     for (auto& service : snapshot.services) {
+        mark_if_ipsec_drops(readings, engine, service, problems);
         if (service.mode == state::ServiceMode::ipvs) mark_if_kernel_fails(readings, service);
         if (service.mode == state::ServiceMode::ipvs || service.is_leaving) continue;
         if (readings.is_proxy_down) state::mark_as_failing(service, "lvsd-proxy does not run");

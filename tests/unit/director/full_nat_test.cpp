@@ -283,6 +283,33 @@ TEST(FailedClients, ServersThatNeedNotAnswerThroughTheDirectorDoNotCount) {
     EXPECT_EQ(unanswered(ipvs::Protocol::tcp, ipvs::Forward::dr), 0U);
 }
 
+TEST(FailedClients, IpsecStopsAServerWhileItDropsMostPackets) {
+    const ipvs::AddressKey key{ipvs::Protocol::udp, {}};
+    ipvs::Table table;
+    FailedClients failed;
+    Time now{};
+    struct Packets {
+        std::uint64_t sent = 0, dropped = 0;
+    };
+    const auto is_stopped_after = [&](Packets packets) {
+        auto& dest = table[key].dests[{}];
+        dest.counters.in_packets += packets.sent;
+        dest.ipsec_drops += packets.dropped;
+        failed.on_read(now, table, std::nullopt);
+        return failed.stopped_by_ipsec(key).has_value();
+    };
+
+    EXPECT_FALSE(is_stopped_after({.sent = 9, .dropped = 9})) << "before this lvsd";
+    EXPECT_FALSE(is_stopped_after({.sent = 2, .dropped = 2}));
+    EXPECT_TRUE(is_stopped_after({.sent = 1, .dropped = 1}));
+    EXPECT_TRUE(is_stopped_after({}));
+    EXPECT_FALSE(is_stopped_after({.sent = 100, .dropped = 10})) << "the keys have come";
+
+    EXPECT_TRUE(is_stopped_after({.sent = 5, .dropped = 5}));
+    now += std::chrono::seconds(61);
+    EXPECT_FALSE(is_stopped_after({})) << "the clients have gone to another director";
+}
+
 TEST_F(FailedClientsTest, ALackOfPortsIsAnAlertForAnHour) {
     EXPECT_THAT(alerts_after({9, 9, 9}, {}, 5), testing::IsEmpty()) << "before this lvsd";
     EXPECT_THAT(alerts_after({9, 9, 9}, {}, 6), testing::ElementsAre(testing::StartsWith("source-port-exhausted: ")));

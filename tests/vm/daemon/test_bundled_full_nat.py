@@ -2,10 +2,12 @@
 """The tests of lvsd's full NAT on our own module, and those that need it: a failover, and late binding."""
 
 import json
+import socket
 from pathlib import Path
 
 import pytest
 
+from labkit import ipsec
 from labkit.director import Director
 from labkit.health import lvsctl_of
 from labkit.late import hello
@@ -20,6 +22,25 @@ globals().update({name: value for name, value in vars(shared).items() if name.st
 del test_a_director_waits_for_a_slow_nft_and_recovers_without_one  # noqa: F821 (our module needs no nft)
 pytest.mark.short(shared.test_the_five_lines_work_and_nat_says_why_it_does_not)
 VIP = shared.VIP
+
+
+def test_an_alert_says_that_ipsec_drops_the_packets(make_cluster, serve):
+    """The policies cover only the source address, so no check would notice them."""
+    cluster = make_cluster(shared.site())
+    serve(cluster["s3"])
+    director = shared.master(cluster["d1"], shared.router() + shared.service("dns", f"{VIP}:53", "192.0.2.13:7", 'protocol = "udp"'))
+    leg = ipsec.Leg(cluster["d1"], VIP, cluster["s3"], "192.0.2.13")
+
+    with shared.connect(cluster["c1"], VIP, 53, socket.SOCK_DGRAM) as session:
+        def alert_after_a_query() -> str:
+            session.send(b"?")
+            return director.evidence("no-answers")
+
+        for direction, each in (("out", leg), ("in", leg.reversed())):
+            with ipsec.policies(cluster["d1"], f"policy add {each.selector()} dir {direction} tmpl {ipsec.association(each, 'tunnel')}"):
+                wait_for(lambda: "IPsec" in alert_after_a_query(), 60, "the alert")
+                assert director.status()["services"][0]["state"] == "failing"
+            wait_for(lambda: not alert_after_a_query(), 60, "its end")
 
 
 def test_sessions_outlive_a_director_and_its_return(make_cluster, serve):
