@@ -17,6 +17,7 @@
 #include "lvsd/director/io/drivers/cluster_files.hpp"
 #include "lvsd/director/io/main_loop.hpp"
 #include "lvsd/preflight/io/host_facts.hpp"
+#include "lvsd/preflight/io/ipsec.hpp"
 #include "lvsd/preflight/io/network.hpp"
 #include "lvsd/preflight/io/programs.hpp"
 #include "lvsd/preflight/preflight.hpp"
@@ -138,6 +139,8 @@ PreflightReport run_preflight(const config::Loaded& loaded, const Options& optio
     PreflightReport out{{}, preflight::program_warnings(*loaded.config, path), preflight::hints(*loaded.config, facts)};
     for (auto& warning : certificate_warnings(*loaded.config, path, options.state_dir))
         out.warnings.push_back(std::move(warning));
+    if (const auto warning = preflight::ipsec_warning(*loaded.config, facts))
+        out.warnings.push_back({path, 0, 0, *warning});
     for (auto& warning : preflight::host_warnings(*loaded.config, facts, path))
         out.warnings.push_back(std::move(warning));
     const auto ways = preflight::ways_of(*loaded.config);
