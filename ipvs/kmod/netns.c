@@ -17,6 +17,7 @@
 #include "sync/daemon.h"
 #include "sync/master.h"
 #include "table/dest.h"
+#include "table/probe.h"
 #include "table/service.h"
 
 static void lvs_resize_work(struct work_struct *work)
@@ -88,6 +89,7 @@ static int __net_init lvs_net_init(struct net *net)
 	ns->fast_post = lvs_fast_post;
 	lvs_hooks_init(ns);
 	lvs_claim_init(ns);
+	lvs_probe_net_init(ns);
 	INIT_DELAYED_WORK(&ns->trash_work, lvs_trash_work);
 	INIT_DELAYED_WORK(&ns->resize_work, lvs_resize_work);
 	INIT_DELAYED_WORK(&ns->nodest_work, lvs_nodest_work);
@@ -135,6 +137,7 @@ static bool __net_exit lvs_net_stop(struct lvs_netns *ns)
 	cancel_delayed_work_sync(&ns->defense_work);
 	lvs_fast_end(ns);
 	lvs_late_end(ns);
+	lvs_probe_net_exit(ns);
 	if (!ns->wheels)
 		return false;
 	lvs_conn_net_exit(ns);

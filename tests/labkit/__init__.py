@@ -25,6 +25,7 @@ It needs only Python's standard library, except for terminal.py and the client o
         etcd.py               Debian's etcd on a node
         snmp.py               snmpd, a receiver of traps, and the comparison of two walks
         split_brain.py        cuts of the network, and a trace of who holds an address
+        arp.py                counts the ARP requests and neighbour solicitations of a node
         waiting.py            for a condition, never for a time
         health.py             asserts that it has no alert
         sync_wire.py          what directors tell each other of their connections

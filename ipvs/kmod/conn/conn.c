@@ -430,10 +430,12 @@ static noinline void lvs_conn_datagram(struct lvs_conn *cp, enum lvs_dir dir)
 		lvs_conn_mark_in_use(cp);
 	if (!cp->dest)
 		return;
-	if (dir == LVS_DIR_OUT)
+	if (dir == LVS_DIR_OUT) {
 		lvs_dest_mark_alive(cp->dest);
-	else
+	} else {
 		lvs_dest_is_silent(cp->dest);
+		lvs_dest_datagram_sent(cp->dest);
+	}
 }
 
 /* Its client has closed its side within the first second, and goes on receiving. */
@@ -456,6 +458,8 @@ void lvs_conn_packet(const struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir 
 		lvs_conn_change(x, cp, dir);
 		return;
 	}
+	if (dir == LVS_DIR_OUT && cp->proto == IPPROTO_UDP && cp->dest)
+		lvs_dest_datagram_received(cp->dest);
 	if (now - READ_ONCE(cp->lastuse) >= LVS_LASTUSE_STEP) {
 		WRITE_ONCE(cp->lastuse, now);
 		if (cp->packets != U16_MAX)

@@ -11,6 +11,7 @@
 #include "packet/mangle.h"
 #include "packet/relay.h"
 #include "packet/tunnel.h"
+#include "table/health.h"
 #include "table/stats.h"
 
 /* ------------------------------------------------------------- the packet -- */
@@ -229,6 +230,8 @@ static __always_inline unsigned int lvs_fast_try(struct lvs_fast *f, struct sk_b
 		return lvs_fast_hand_over(skb, cp, reply ? dst : NULL, begun);
 	if (reply && p->proto == IPPROTO_TCP && flags & LVS_CONN_FULLNAT)
 		lvs_conn_follow(cp, (const struct tcphdr *)(skb->data + p->l4));
+	if (reply && p->proto == IPPROTO_UDP)
+		lvs_dest_datagram_received(dest);
 	if (!begun && updates)
 		lvs_fast_update(skb, cp, reply);
 	return lvs_fast_forward(net, skb, p, cp, flags, dst, reply);

@@ -779,6 +779,8 @@ static void lvs_late_apply_verdict(struct lvs_turn *t, struct lvs_waiter *w, con
 		lvs_late_failed(t, w, LVS_UNREACHABLE);
 	else if (!dest || !lvs_late_reserve(t, w, dest) || !lvs_late_connect(t, w))
 		lvs_late_connect_local(t, w);
+	else
+		lvs_dest_await_answer(dest);
 }
 
 int lvs_late_verdict(struct lvs_netns *ns, u32 port, const struct lvsd_ipvs_verdict *v)

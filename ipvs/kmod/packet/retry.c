@@ -82,8 +82,15 @@ void lvs_retry_begin(const struct lvs_ctx *x, struct lvs_conn *cp, const struct 
 {
 	if (x->quoted || lvs_is_translated(x->skb))
 		cp->flags |= LVS_CONN_PINNED;
-	if (x->quoted || cp->proto != IPPROTO_TCP)
+	if (x->quoted)
 		return;
+	if (cp->proto != IPPROTO_TCP) {
+		lvs_dest_datagram_sent(cp->dest);
+		return;
+	}
+
+	if (cp->state == LVS_TCP_SYN_RECV)
+		lvs_dest_await_answer(cp->dest);
 	cp->flags |= lvs_syn_flags(x);
 	if (!(cp->flags & LVS_CONN_PINNED) && (lvs_retries(x->ns, svc) || cp->flags & LVS_CONN_FULLNAT))
 		lvs_store_syn(x);
@@ -230,6 +237,7 @@ void lvs_retry_reopen(const struct lvs_ctx *x, struct lvs_conn *cp)
 	if (cp->proto != IPPROTO_TCP || !(BIT(READ_ONCE(cp->state)) & CLOSING) || !tcp || !lvs_is_syn(tcp) ||
 	    READ_ONCE(cp->flags) & LVS_CONN_LATE || !cp->dest || !lvs_retries(x->ns, rcu_dereference(cp->dest->svc)))
 		return;
+	lvs_dest_await_answer(cp->dest);
 	flags = lvs_syn_flags(x);
 	if (lvs_mark(cp, LVS_CONN_UNANSWERED | flags) && !(READ_ONCE(cp->flags) & LVS_CONN_PINNED))
 		lvs_store_syn(x);
@@ -252,7 +260,7 @@ static void lvs_retry_facts_of(const struct lvs_ctx *x, const struct lvs_conn *c
 	s->dead = s->silent && (s->opening || cp->proto == IPPROTO_UDP) && lvs_dest_is_dead(dest);
 	s->sticky = s->opening && lvs_used_template(cp);
 	s->pinned = flags & LVS_CONN_PINNED;
-	s->reprobes = READ_ONCE(dest->health.reprobes);
+	s->missed = READ_ONCE(dest->health.outage.missed);
 	s->waited = now - READ_ONCE(cp->lastuse);
 	s->quiet = now - READ_ONCE(dest->health.answered);
 	s->repeats = READ_ONCE(cp->packets);

@@ -147,7 +147,7 @@ static bool lvs_moves_one_way(const struct lvs_retry_facts *s)
 	/* A server repeats its answer after a second.  That answer would cross this SYN. */
 	bool crosses = s->waited >= 3 * HZ / 4 && s->waited < 3 * HZ / 2;
 
-	if (s->silent && s->reprobes >= LVS_RETRY_STREAK)
+	if (s->silent && s->missed >= LVS_RETRY_STREAK)
 		return true;
 	return s->quiet >= s->waited && (s->repeats >= (crosses ? 2 : 1) || s->streak >= LVS_RETRY_STREAK);
 }

@@ -86,7 +86,7 @@ struct lvs_retry_facts {
 	bool dead;		/* see struct lvs_outage */
 	bool sticky;		/* a template ties the client to the server, which it has used before */
 	bool pinned;		/* see LVS_CONN_PINNED */
-	u32 reprobes;		/* repeated probes since the server answered one */
+	u32 missed;		/* probes in a row that the server has not answered */
 	u32 waited;		/* jiffies since the last packet of the client */
 	u32 quiet;		/* jiffies since the server answered anybody */
 	u32 repeats;		/* earlier retransmissions of the SYN */

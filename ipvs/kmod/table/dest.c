@@ -244,6 +244,14 @@ void lvs_dest_counts(struct lvs_dest *dest, bool active, bool total)
 
 /* ---------------------------------------------------------------- health -- */
 
+void lvs_dest_acquit(struct lvs_dest *dest)
+{
+	lvs_server_flag(&dest->server, LVS_SERVER_SILENT, false);
+	WRITE_ONCE(dest->health.outage.missed, 0);
+	WRITE_ONCE(dest->health.outage.step, 0);
+	WRITE_ONCE(dest->health.is_suspect, false);
+}
+
 /* ---------------------------------------------------------------- checks -- */
 
 static bool lvs_source_is_unicast(u16 af, const __be32 *addr)
@@ -633,6 +641,7 @@ void lvs_dest_unlink(struct lvs_service *svc, struct lvs_dest *dest, bool notify
 	lvs_htable_remove(&svc->ns->dests, &dest->node);
 	lvs_dest_raw_counts(dest, &had);
 	lvs_counts_add(&svc->retained, &had);
+	lvs_dest_acquit(dest);
 	lvs_dest_forget_route(dest);
 	lvs_trash_put(dest);
 	if (READ_ONCE(svc->ns->sysctl.expire_nodest_conn) && lvs_dest_held(dest) && !svc->ns->dying)

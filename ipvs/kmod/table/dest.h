@@ -39,6 +39,8 @@ int lvs_dest_del(struct lvs_service *svc, const struct lvs_dest_key *key);
  * *id becomes its id.  NULL at the end. */
 struct lvs_dest *lvs_dest_next(struct lvs_service *svc, u32 *id);
 
+/* [config] @dest is no longer a suspect, silent or dead. */
+void lvs_dest_acquit(struct lvs_dest *dest);
 /* [config] Moves @dest from @svc to the trash.  With @notify, notifies the scheduler. */
 void lvs_dest_unlink(struct lvs_service *svc, struct lvs_dest *dest, bool notify);
 void lvs_trash_work(struct work_struct *work);

@@ -185,6 +185,11 @@ struct lvs_netns {
 	struct lvs_syn_store *syn_store;	/* from the first service on */
 	struct lvs_health_limits health;
 
+	/* table/probe.c; only the work uses the last two */
+	struct delayed_work probe_work;
+	struct list_head probed_links;
+	u32 last_probe_round;		/* jiffies */
+
 	struct mutex sync_lock;		/* daemon start and stop; order: sync_lock, RTNL, @lock */
 	struct lvs_sync_counters synced;
 	struct mutex lock;		/* all configuration */

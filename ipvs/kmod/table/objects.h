@@ -38,15 +38,24 @@ struct lvs_route {
 	struct rcu_head rcu;
 };
 
+enum lvs_answer {
+	LVS_ANSWER_NONE,	/* the server has never answered, or its last answer was overdue */
+	LVS_ANSWER_AWAITED,
+	LVS_ANSWER_GIVEN,
+};
+
 /* How a server treats new connections. */
 struct lvs_health {
 	atomic_t refused, unanswered, moved;	/* since it was added for the first time */
 	atomic_t streak;		/* failures since it last answered */
 	u32 answered;			/* jiffies when it last answered */
-	u32 checked, asked;		/* jiffies; see lvs_dest_is_silent() */
-	u32 confirmed;			/* jiffies when its next hop was last known to be reachable */
-	u32 reprobes;			/* repeated probes since then */
-	struct lvs_outage outage;	/* written under route_lock */
+	u8 answer;			/* enum lvs_answer */
+	bool is_suspect;		/* it gets probes; packets set it, and lvs_dest_acquit() clears it */
+	u32 awaited;			/* jiffies when @answer became LVS_ANSWER_AWAITED */
+	u32 checked;			/* jiffies when a packet last searched for a sign of failure */
+	u32 suspected;			/* jiffies when it became a suspect */
+	u32 last_turn;			/* jiffies when a probe was last sent for it; [config] */
+	struct lvs_outage outage;	/* written under ns->lock */
 	u32 reported;			/* jiffies when ns->failed was called; 0: never */
 };
 

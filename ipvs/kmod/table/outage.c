@@ -1,23 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "table/outage.h"
 
-bool lvs_link_silent(enum lvs_link link, u32 asked, bool was)
+bool lvs_outage_needs_control(const struct lvs_outage *o)
 {
-	if (link == LVS_LINK_ASKED)
-		return was || asked >= LVS_PROBE_TIMEOUT;
-	return link == LVS_LINK_FAILED;
+	return !lvs_outage_is_proved(o) && o->step % 4 >= 2;
 }
 
-void lvs_outage_observe(struct lvs_outage *o, u32 now, u32 quiet, u32 others)
+void lvs_outage_record_miss(struct lvs_outage *o)
 {
-	if (now - o->seen > LVS_OUTAGE_GAP || quiet <= now - o->since) {
-		o->since = now;
-		o->has_witness = false;
-	}
-	if (!o->has_witness && others <= now - o->since) {
-		o->has_witness = true;
-		o->witnessed = now;
-	}
-	WRITE_ONCE(o->seen, now);
-	WRITE_ONCE(o->proved, o->has_witness && now - o->witnessed >= LVS_OUTAGE_PROOF);
+	/* The first miss is no step.  So three are known when a client repeats its SYN; see lvs_moves_one_way(). */
+	if (o->missed && !lvs_outage_is_proved(o) && !lvs_outage_needs_control(o))
+		WRITE_ONCE(o->step, o->step + 1);
+	WRITE_ONCE(o->missed, o->missed + 1);
+}
+
+void lvs_outage_record_control(struct lvs_outage *o, bool is_answered)
+{
+	if (lvs_outage_is_proved(o))
+		return;
+
+	if (!is_answered)
+		WRITE_ONCE(o->step, 0);
+	else if (lvs_outage_needs_control(o))
+		WRITE_ONCE(o->step, o->step + 1);
 }

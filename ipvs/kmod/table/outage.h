@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Decides when a server is silent or dead, and when its failures are reported.  health.c acts.
+ * Decides when a server is silent or dead, and when its failures are reported.  health.c and probe.c act.
  * Pure: also built in user space.
  */
 #ifndef LVS_TABLE_OUTAGE_H
@@ -9,35 +9,37 @@
 #include "lib/kernel.h"
 
 enum {
-	/* A server that has not answered for this long is probed with ARP or ND... */
-	LVS_PROBE_IDLE = HZ / 4,
-	/* ...and is silent unless it replies in this time. */
-	LVS_PROBE_TIMEOUT = HZ / 10,
-	/* The probe of a silent server is repeated at this interval, and this often. */
-	LVS_REPROBE_INTERVAL = HZ / 5,
-	LVS_REPROBES = 15,
-	/* A server that is silent for this long is dead.  The kernel gives a neighbour up as fast. */
-	LVS_OUTAGE_PROOF = 3 * HZ,
-	/* Observations that are further apart do not belong to one outage. */
-	LVS_OUTAGE_GAP = 10 * HZ,
+	/* A server that owes an answer for this long is a suspect. */
+	LVS_ANSWER_TIMEOUT = HZ / 4,
+	/* A device sends at most one probe in this time, and the answer must come within it.  Switches with
+	 * ARP inspection commonly allow a port 15 packets a second, and the kernel and lvsd need some, too. */
+	LVS_PROBE_INTERVAL = HZ / 5,
+	/* A suspect gets no more probes when no client has needed it for this long. */
+	LVS_SUSPECT_UNUSED = 10 * HZ,
+	/* The probes of a proof: five pairs for the suspect, and four pairs of control probes between them. */
+	LVS_PROOF_STEPS = 18,
 };
-
-enum lvs_link { LVS_LINK_FINE, LVS_LINK_ASKED, LVS_LINK_FAILED };
-/* @asked: jiffies since the ARP or ND probe; @was: the previous result. */
-bool lvs_link_silent(enum lvs_link link, u32 asked, bool was);
 
 /*
- * The proof that a silent server is dead.  First another server must answer, as a witness that the
- * director's own link works.  Then the server must stay silent for LVS_OUTAGE_PROOF.  Times are jiffies.
+ * The evidence against a suspect.  After one missed probe it is silent.  But a switch may have dropped that
+ * probe, or the director's own link may be down.  So the proof of its death needs control probes, which go to
+ * another server on the same device: the witness.  In turn, the suspect must miss two probes and the witness
+ * must answer two.  They come in pairs because a rate limit may well drop every second packet.  If a
+ * control probe is lost, the proof begins again.
  */
 struct lvs_outage {
-	u32 since, seen;	/* the first and the last observation */
-	u32 witnessed;		/* with has_witness */
-	bool has_witness;
-	bool proved;
+	u32 missed;		/* probes that the suspect has not answered */
+	u32 step;		/* probes that count for the proof: 0 to LVS_PROOF_STEPS */
 };
-/* The server is silent at @now.  @quiet: jiffies since its last answer; @others: since that of another server. */
-void lvs_outage_observe(struct lvs_outage *o, u32 now, u32 quiet, u32 others);
+
+void lvs_outage_record_miss(struct lvs_outage *o);
+void lvs_outage_record_control(struct lvs_outage *o, bool is_answered);
+/* Should the next probe go to the witness? */
+bool lvs_outage_needs_control(const struct lvs_outage *o);
+static inline bool lvs_outage_is_proved(const struct lvs_outage *o)
+{
+	return READ_ONCE(o->step) == LVS_PROOF_STEPS;
+}
 
 /* -------- health messages */
 

@@ -84,13 +84,13 @@ static bool is_silent(int i)
 	struct server *v = &server[i];
 	bool off = v->mood == OFF, was = v->s->flags & LVS_SERVER_SILENT, silent;
 
-	if (now - v->heard < LVS_PROBE_IDLE)
+	if (now - v->heard < LVS_ANSWER_TIMEOUT)
 		return was;
 	if (off && !v->asked)
 		v->asked = now;
 	if (!off)
 		v->asked = 0;
-	silent = lvs_link_silent(v->asked ? LVS_LINK_ASKED : LVS_LINK_FINE, now - v->asked, was);
+	silent = v->asked && (was || now - v->asked >= LVS_PROBE_INTERVAL);
 	v->s->flags = silent ? v->s->flags | LVS_SERVER_SILENT : v->s->flags & ~LVS_SERVER_SILENT;
 	return silent;
 }
@@ -193,7 +193,7 @@ static void on_syn(int c, u32 seq)
 			.silent = is_silent(cl->server), .waited = now - cl->last,
 			.quiet = now - server[cl->server].heard, .repeats = cl->repeats,
 			.streak = server[cl->server].streak, .sticky = cl->sticky, .pinned = cl->pinned };
-		s.reprobes = s.silent ? (now - server[cl->server].asked) / LVS_REPROBE_INTERVAL : 0;
+		s.missed = s.silent ? (now - server[cl->server].asked) / LVS_PROBE_INTERVAL : 0;
 		enum lvs_retry_action chance = lvs_retry_decide(&s);
 
 		if (chance != LVS_ACTION_STAY && !s.refused && !s.repeats)
@@ -505,14 +505,14 @@ static void test_senders(void)
 	CHECK(lvs_refusal_moves(&(struct lvs_refusal){ LVS_FROM_PATH, .in_use = true, .dead = true }));
 	CHECK(lvs_refusal_moves(&(struct lvs_refusal){ LVS_FROM_SERVER, .in_use = true }));
 	CHECK(!lvs_refusal_moves(&(struct lvs_refusal){ LVS_FROM_SERVER, .in_use = true, .partial = true }));
-	CHECK(lvs_retry_decide(&(struct lvs_retry_facts){ IPPROTO_UDP, .silent = true, .reprobes = 99 }) == LVS_ACTION_STAY);
+	CHECK(lvs_retry_decide(&(struct lvs_retry_facts){ IPPROTO_UDP, .silent = true, .missed = 99 }) == LVS_ACTION_STAY);
 	CHECK(lvs_retry_decide(&(struct lvs_retry_facts){ IPPROTO_UDP, .silent = true, .dead = true }) == LVS_ACTION_MOVE);
 }
 
 /* Linux repeats a SYN after 1, 2 and 3 s; before 6.5 after 1 and 3 s.  Two losses must move neither without NAT. */
 static void test_repeats(void)
 {
-	struct lvs_retry_facts s = { IPPROTO_TCP, .opening = true, .waited = HZ, .quiet = 60 * HZ, .silent = true, .reprobes = 1 };
+	struct lvs_retry_facts s = { IPPROTO_TCP, .opening = true, .waited = HZ, .quiet = 60 * HZ, .silent = true, .missed = 1 };
 
 	CHECK(lvs_retry_decide(&s) == LVS_ACTION_WAIT);
 	s.repeats = 1;
@@ -524,51 +524,75 @@ static void test_repeats(void)
 	CHECK(lvs_retry_decide(&s) == LVS_ACTION_MOVE);
 }
 
-/* A flow sends every @step.  Its server is away from 0 to @away, and the other server from 0 to @other_away.
- * A server that is there answers each probe.  Returns when the flow moves; 0: never. */
-static u32 outage(u32 start, u32 step, u32 away, u32 other_away)
+/* A switch that drops probes, whoever they are for.  Times are jiffies. */
+struct policer {
+	enum { RANDOM_LOSS, TOKEN_BUCKET, EACH_SECOND, BLACKOUT, POLICERS } kind;
+	u32 severity;		/* 0 to 99 */
+	u32 credit;		/* TOKEN_BUCKET: hundredths of a packet */
+	u32 phase;		/* EACH_SECOND: other packets use up the end of each second */
+};
+
+static bool passes(struct policer *p, u32 t)
+{
+	switch (p->kind) {
+	case RANDOM_LOSS:
+		return rnd(100) >= p->severity;
+	case TOKEN_BUCKET:
+		p->credit += 100 - p->severity;
+		if (p->credit < 100)
+			return false;
+		p->credit -= 100;
+		return true;
+	case EACH_SECOND:
+		return (t + p->phase) % HZ < (100 - p->severity) * HZ / 100;
+	default:
+		return t >= p->severity * HZ / 4;
+	}
+}
+
+/* Probes a suspect that is away until @away.  Returns when it is proved dead; 0: never. */
+static u32 time_of_proof(struct policer p, u32 away)
 {
 	struct lvs_outage o = { 0 };
-	u32 t, answered = start - 1, other = start - 1;
+	u32 t;
 
-	for (t = step; t < 60 * HZ; t += step) {
-		/* The verdict comes before the answers to the probes of this step. */
-		if (answered == start - 1)
-			lvs_outage_observe(&o, start + t, start + t - answered, start + t - other);
-		if (o.proved)
+	for (t = 0; t < 60 * HZ; t += LVS_PROBE_INTERVAL) {
+		bool arrives = passes(&p, t);
+
+		if (lvs_outage_is_proved(&o))
 			return t;
-		if (t >= away)
-			answered = start + t;
-		if (t >= other_away)
-			other = start + t;
+		if (lvs_outage_needs_control(&o))
+			lvs_outage_record_control(&o, arrives);
+		else if (arrives && t >= away)
+			return 0;
+		else
+			lvs_outage_record_miss(&o);
 	}
 	return 0;
 }
 
+/* Neither dropped probes nor a pause prove a death.  A real one is proved as soon as probes pass. */
 static void test_outages(void)
 {
-	struct lvs_outage o = { 0 };
+	const struct policer none = { .kind = RANDOM_LOSS, .severity = 0 };
+	struct lvs_outage alone = { 0 };
 	u32 i, t;
 
-	for (i = 0; i < 5000; i++) {
-		u32 start = U32_MAX - rnd(100 * HZ), step = 1 + rnd(rnd(2) ? HZ / 2 : LVS_OUTAGE_GAP), away = rnd(30 * HZ);
+	for (i = 0; i < 20000; i++) {
+		struct policer p = { .kind = i % POLICERS, .severity = rnd(100), .credit = rnd(100), .phase = rnd(HZ) };
 
 		at_step = i;
-		/* A pause, a fault of the director's own link, and a dead server. */
-		CHECK(!outage(start, step, rnd(LVS_OUTAGE_PROOF), 0));
-		CHECK(!outage(start, step, away, away));
-		t = outage(start, step, U32_MAX, 0);
-		CHECK(t >= LVS_OUTAGE_PROOF && t <= LVS_OUTAGE_PROOF + 3 * step);
+		CHECK(!time_of_proof(p, 0));
+		CHECK(!time_of_proof(none, rnd(3 * HZ)));
+		if (p.kind == BLACKOUT) {
+			t = time_of_proof(p, U32_MAX);
+			CHECK(t && t <= p.severity * HZ / 4 + 4 * HZ);
+		}
 	}
-	/* Missed probes do not add up if the server answers between them, or if they are far apart. */
-	for (t = 100 * HZ; t < 200 * HZ; t += HZ) {
-		lvs_outage_observe(&o, t, HZ / 2, 0);
-		CHECK(!o.proved);
-	}
-	for (; t < 400 * HZ; t += LVS_OUTAGE_GAP + 1) {
-		lvs_outage_observe(&o, t + LVS_OUTAGE_GAP, U32_MAX, 0);
-		CHECK(!o.proved);
-	}
+
+	for (i = 0; i < 1000; i++)
+		lvs_outage_record_miss(&alone);
+	CHECK(!lvs_outage_is_proved(&alone));
 }
 
 static void test_health(void)
@@ -577,9 +601,6 @@ static void test_health(void)
 
 	CHECK(!lvs_health_due(&l, 2, false, 0) && lvs_health_due(&l, 3, false, 0));
 	CHECK(!lvs_health_due(&l, 9, true, 99) && lvs_health_due(&l, 9, true, 100));
-	CHECK(!lvs_link_silent(LVS_LINK_FINE, 9999, true) && lvs_link_silent(LVS_LINK_FAILED, 0, false));
-	CHECK(lvs_link_silent(LVS_LINK_ASKED, 0, true) && !lvs_link_silent(LVS_LINK_ASKED, 0, false));
-	CHECK(lvs_link_silent(LVS_LINK_ASKED, LVS_PROBE_TIMEOUT, false));
 }
 
 /* Clients of a server that has failed: by weight to all others, and each always to the same. */

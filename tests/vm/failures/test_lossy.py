@@ -19,7 +19,7 @@ from labkit import topology
 
 LAB = {"timeout": 900}
 
-PAUSE = 0.3  # seconds between two requests of a flow; our module probes a server that is quiet for so long
+PAUSE = 0.3  # seconds between two requests of a flow; our module probes a server that owes an answer for so long
 NAT, DIRECT = topology.nat(directors=1, servers=2), topology.dr(directors=1, servers=4)
 # s1 and s2 are behind the director. s3 and s4 are on the network of the client, and have the virtual addresses.
 NETWORK = replace(NAT, nodes=NAT.nodes + tuple(

@@ -317,6 +317,17 @@ def stop_arp(field, *servers, state="stale"):
         f"neigh replace {server} lladdr {stage.mac_of(server).hex(':')} dev sa nud {state}\n" for server in servers))
 
 
+def add_witness(field):
+    """Adds a server of another service. Unlike the others, it answers probes."""
+    witness, length = (SERVERS6[7], 64) if field.six else (SERVERS[7], 24)
+    link = field.director.outside["sa"]
+    stage.write(f"/proc/sys/net/ipv6/conf/{link}/accept_dad", 0)
+    stage.write(f"/proc/sys/net/ipv6/conf/{link}/disable_ipv6", 0)
+    field.director.world.route.batch([nl.address(socket.if_nametoindex(link), witness, length)])
+    field.command("ip", "-batch", "-", text=f"address add fe80::1/64 dev sa nodad\nneigh del {witness} dev sa\n")
+    field.cluster(("udp", field.vip, 99), [witness])
+
+
 @FAMILIES
 @METHODS
 @pytest.mark.parametrize("protocol", ["tcp", "udp"])
@@ -465,8 +476,9 @@ def test_a_silent_server_loses_new_flows_at_once_and_the_others_when_it_is_dead(
     first = {name: flow() for name, flow in flows.items()}
     silent = set(first.values())
     assert len(silent) < len(field.servers)
+    add_witness(field)
     begun = time.monotonic()
-    stop_arp(field, *silent)
+    stop_arp(field, *silent, state="failed")
 
     def all_have_left():
         left.update({name: time.monotonic() - begun for name, flow in flows.items() if name not in left and flow() != first[name]})
@@ -511,6 +523,7 @@ def test_no_flow_moves_while_no_server_answers(world):
     """The fault may be the director's own."""
     field = Field(world, protocol="udp")
     [(first, _)] = field.ask(udp(1000, 80))
+    field.answer(first, udp(80, 1000))
     stop_arp(field, *field.servers)
     end = time.monotonic() + PROOF + 2
     wait_for(lambda: (field.ask(udp(1000, 80)), server_of(field, 1000) != first or time.monotonic() > end)[1], 30, "time passes", interval=0.1)
@@ -519,11 +532,11 @@ def test_no_flow_moves_while_no_server_answers(world):
 
 @pytest.mark.parametrize("flags", [0, NO_RETRY], ids=["on", "off"])
 def test_only_second_chance_sends_probes(world, flags):
-    field = Field(world, protocol="udp", method=DROUTE, flags=flags)
+    field = Field(world, method=DROUTE, flags=flags)
     stop_arp(field, *field.servers, state="reachable")
     probes = 0
     for _ in range(5):
-        probes += sum(packet[:4] == b"\0\1\x08\0" for packet in field.send(ip4(field.client, VIP, udp(1000, 80))))
+        probes += sum(packet[:4] == b"\0\1\x08\0" for packet in field.send(ip4(field.client, VIP, tcp(1000, 80, SYN))))
         time.sleep(0.2)
     assert bool(probes) == (not flags)
 
@@ -703,6 +716,12 @@ def test_without_nat_a_power_cut(make_cluster, forward, version):
 def test_datagrams_leave_a_failed_server(make_cluster, forward, version):
     """With fo, s1 gets them first, and then s2."""
     cluster, vip = make(make_cluster, forward, "fo", version)
+    kernel_ms = 0
+    if forward == "dr":
+        # No answer passes the director, so the kernel's own probes give the first sign. By default they take up to a minute.
+        neigh = f"net.ipv{version}.neigh.eth0"
+        cluster["d1"].sysctl({f"{neigh}.base_reachable_time_ms": 1000, f"{neigh}.delay_first_probe_time": 1})
+        kernel_ms = 1500 + 1000 + 3000  # reachable, delay, three probes
     load = Datagrams(cluster["c1"], vip)
     load.wait("datagrams are answered")
     if forward == "nat":
@@ -716,5 +735,5 @@ def test_datagrams_leave_a_failed_server(make_cluster, forward, version):
     load.wait("another server answers")
     total = load.end()
     print(forward, version, total)
-    # The module needs up to 1.5 s to find the server silent and another one alive.
-    assert total["longest_gap_ms"] < 1000 * PROOF + 2000, total
+    # The module needs up to 0.5 s to suspect the server, and 4 s for the proof.
+    assert total["longest_gap_ms"] < kernel_ms + 5000, total

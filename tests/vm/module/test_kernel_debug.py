@@ -22,7 +22,7 @@ from churn import kernel_complaints, take_down  # noqa: E402  (the path comes fi
 
 from labkit.waiting import wait_for  # noqa: E402
 
-LAB = {"size": "long", "kernels": ["debug"], "ipvs": "bundled", "memory": 2048, "timeout": 16000}  # for all limits below
+LAB = {"size": "long", "kernels": ["debug"], "ipvs": "bundled", "memory": 2048, "timeout": 17000}  # for all limits below
 LEAKS = Path("/sys/kernel/debug/kmemleak")
 LEAST_AGE = 5.5  # seconds: kmemleak does not report what is younger
 
@@ -82,6 +82,13 @@ def test_the_fast_path_on_two_cpus_while_routes_neighbours_devices_and_rules_cha
     assert os.cpu_count() >= 2
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_fast_path_ways.py"), "-k",
         "everything_changes")
+    assert not kernel_complaints()
+
+
+@pytest.mark.timeout(600)
+def test_probes():
+    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).parents[1] / "failures/test_probes.py", "-k",
+        "dead_servers or a_device_goes")
     assert not kernel_complaints()
 
 
