@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -14,18 +15,23 @@ namespace lvs::director {
 
 class Neighbors {
 public:
+    // A round has one probe, because switches with ARP inspection limit the rate of a port.
     static constexpr Duration kRound = std::chrono::milliseconds(200);
     static constexpr std::uint64_t kSilentRounds = 4;  // then a neighbor counts as unreachable
-    static constexpr std::size_t kMax = 64, kPerRound = 8;
+    static constexpr std::size_t kMax = 64;
 
-    // Earlier ones are asked first. In a full list it replaces the last one, unless that has answered.
+    // Earlier ones are asked first. In a full list it replaces the last one that is no gateway or hint, and is silent.
     void add(const IpAddress& address, bool is_gateway = false);
+    // Takes the hints() of the other directors. They are asked before the other neighbors, and anew after a change.
+    void set_peer_hints(const std::set<IpAddress>& addresses);
     void on_answer(const IpAddress& address);
-    // Begins a round. Returns the gateways, and one neighbor that answers or else the next kPerRound.
-    [[nodiscard]] std::vector<IpAddress> next_round();
+    // Begins a round. Returns the neighbor to ask, if any is known.
+    [[nodiscard]] std::optional<IpAddress> next_round();
     // Call it at the end of a round. The silence of `directors` does not show which side is cut off.
+    // It is unknown until the neighbors that are likely to improve it have had their probes.
     [[nodiscard]] peers::Reach reach(const std::set<IpAddress>& directors) const;
-    // At most peers::kMaxHints neighbors that are no directors, first the ones that have ever answered.
+    // Returns a neighbor that answers, or else at most peers::kMaxHints others, first the ones that have ever
+    // answered. None is a director.
     [[nodiscard]] std::vector<IpAddress> hints(const std::set<IpAddress>& directors) const;
 
 private:
@@ -33,10 +39,16 @@ private:
         IpAddress address;
         bool is_gateway = false;
         std::uint64_t added = 0, answered = 0;  // rounds; 0: before the first, never
+        std::uint64_t asked = 0;                // the round of its last probe
+        std::uint64_t unanswered = 0;           // probes since its last answer
     };
     [[nodiscard]] bool answers(const Neighbor& neighbor) const;
+    [[nodiscard]] bool is_preferred(const Neighbor& neighbor) const;
+    [[nodiscard]] bool is_undecided(const Neighbor& neighbor) const;
+    [[nodiscard]] Neighbor& choose();
 
     std::vector<Neighbor> list_;
+    std::set<IpAddress> peer_hints_;
     std::uint64_t round_ = 0;
     std::size_t next_ = 0;
 };

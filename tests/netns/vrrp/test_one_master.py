@@ -11,7 +11,7 @@ import time
 
 import pytest
 
-from labkit import topology
+from labkit import arp, topology
 from labkit.director import Member, wait_connected
 from labkit.routers import holds, instance, router, wait_follows, wait_resumed
 from labkit.waiting import wait_for
@@ -151,6 +151,18 @@ def test_the_address_moves_once_and_returns_after_the_repair(site, how):
     site.wait_master(d1)
     site.wait_calm()
     assert (instance(d1)["transitions"], instance(d2)["transitions"]) == (2, 1)
+
+
+@full
+def test_a_director_that_is_cut_off_asks_five_neighbors_a_second(site):
+    d1, d2 = site.start()
+    gone = [f"10.77.0.{n}" for n in range(120, 150)]
+    d1.node.run(["ip", "-batch", "-"], input="".join(f"neigh add {each} lladdr 02:00:00:00:00:01 dev eth0 nud stale\n" for each in gone))
+    with arp.Requests(d1.node, "eth0") as requests:
+        site.break_port("d1")
+        site.wait_master(d2)
+        wait_for(lambda: {each.target for each in requests.all()} >= set(gone), 60, "each neighbor is asked")
+        assert arp.peak([each for each in requests.all() if each.target in gone]) <= 5
 
 
 @full

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include <random>
+
 #include "lvsd/director/addresses/neighbors.hpp"
 
 namespace lvs::director {
@@ -42,26 +44,71 @@ TEST(Mastership, AMasterWithoutServersYieldsOnlyToOneThatIsNoWorse) {
     EXPECT_EQ(motive_to_yield(master, {.is_ready = true, .pools = 1, .unserved = "\2"}, false), Motive::none);
 }
 
+void run_round(Neighbors& neighbors, const std::set<IpAddress>& alive) {
+    const auto asked = neighbors.next_round();
+    if (asked && alive.contains(*asked)) neighbors.on_answer(*asked);
+}
+
 TEST(Neighbors, TheBestOneThatAnswersCounts) {
     const auto partner = IpAddress::from_v4(1), gateway = IpAddress::from_v4(2), client = IpAddress::from_v4(3);
     Neighbors neighbors;
-    const auto reach_with = [&](const std::set<IpAddress>& alive) {
-        for (std::uint64_t round = 0; round < Neighbors::kSilentRounds; ++round)
-            for (const auto& asked : neighbors.next_round())
-                if (alive.contains(asked)) neighbors.on_answer(asked);
+    const auto reach_with = [&](const std::set<IpAddress>& alive, int rounds) {
+        for (int round = 0; round < rounds; ++round)
+            run_round(neighbors, alive);
         return neighbors.reach({partner});
     };
     neighbors.add(partner);
     EXPECT_EQ(neighbors.reach({}), Reach::unknown);
-    EXPECT_EQ(reach_with({}), Reach::alone);
+    EXPECT_EQ(reach_with({}, 4), Reach::alone);
     neighbors.add(gateway, true);
     for (std::uint32_t gone = 10; gone < 30; ++gone)
         neighbors.add(IpAddress::from_v4(gone));
     neighbors.add(client);
-    EXPECT_EQ(reach_with({gateway, client}), Reach::gateway);
-    EXPECT_EQ(reach_with({client}), Reach::neighbors);
-    EXPECT_EQ(neighbors.next_round(), (std::vector{gateway, client}));
-    EXPECT_EQ(reach_with({}), Reach::isolated);
+    EXPECT_EQ(reach_with({gateway, client}, 4), Reach::gateway);
+    EXPECT_EQ(reach_with({client}, 50), Reach::neighbors);
+    EXPECT_EQ(neighbors.hints({partner}), std::vector{client});
+    EXPECT_EQ(reach_with({}, 4), Reach::isolated);
+}
+
+// The directors know different hosts, most of which are gone. Hosts and gateways come and go for both alike.
+TEST(Neighbors, OnlyADirectorThatIsCutOffReachesLessThanItsPeer) {
+    for (unsigned seed = 0; seed < 90; ++seed) {
+        std::minstd_rand random(seed + 1);
+        const auto any_host = [&] { return IpAddress::from_v4(static_cast<std::uint32_t>(10 + random() % 80)); };
+        Neighbors master;
+        Neighbors backup;
+        for (auto* director : {&master, &backup}) {
+            for (std::uint32_t gateway = 1; gateway <= seed % 3; ++gateway)
+                director->add(IpAddress::from_v4(gateway), true);
+            for (auto count = 1 + random() % 150; count > 0; --count)
+                director->add(any_host());
+        }
+
+        const auto master_reaches_less = [&](const std::set<IpAddress>& of_master,
+                                             const std::set<IpAddress>& of_backup) {
+            run_round(master, of_master);
+            run_round(backup, of_backup);
+            for (const auto& [from, to] : {std::pair(&master, &backup), std::pair(&backup, &master)}) {
+                const auto hints = from->hints({});
+                to->set_peer_hints({hints.begin(), hints.end()});
+            }
+            return master.reach({}) != Reach::unknown && master.reach({}) < backup.reach({});
+        };
+
+        std::set<IpAddress> alive;
+        int rounds_behind = 0;
+        for (int round = 0; round < 200; ++round) {
+            if (round % 25 == 0) alive = {any_host(), any_host(), IpAddress::from_v4(random() % 4)};
+            rounds_behind = master_reaches_less(alive, alive) ? rounds_behind + 1 : 0;
+            ASSERT_LT(rounds_behind, 2) << "the master would yield; seed " << seed << ", round " << round;
+        }
+
+        if (backup.reach({}) < Reach::neighbors) continue;
+        // Two dead gateways take longest: the backup asks each three times, in every second round.
+        for (int round = 0; round < 16; ++round)
+            master_reaches_less({}, alive);
+        EXPECT_TRUE(master_reaches_less({}, alive)) << "seed " << seed;
+    }
 }
 
 }  // namespace

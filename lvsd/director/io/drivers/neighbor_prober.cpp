@@ -92,22 +92,23 @@ void NeighborProber::run_round() {
                 neighbors.add(address, true);
         }
         receive_advertisements(icmp, neighbors);
+        auto foreign_hints = hints;
+        std::erase_if(foreign_hints, [](const IpAddress& address) { return is_local_address(address); });
+        neighbors.set_peer_hints(foreign_hints);
         const auto reach = read.interfaces[name] = neighbors.reach(probes_.directors);
         if (reach < peers::Reach::neighbors)
             for (const auto& address : read_neighbors(index, Neighbors::kMax / 2))
                 neighbors.add(address);
-        for (const auto& address : hints)
-            if (!is_local_address(address)) neighbors.add(address);
         read.hints[name] = neighbors.hints(probes_.directors);
         // A request from a virtual address would draw its clients.
         auto sender = IpAddress::from_v4(ntohl(link.address));
         if (probes_.directors.contains(sender)) sender = {};
-        for (const auto& address : neighbors.next_round()) {
-            if (address.is_v4())
-                arp_.ask(name, address, sender);
-            else
-                solicit(icmp, index, address);
-        }
+        const auto address = neighbors.next_round();
+        if (!address) continue;
+        if (address->is_v4())
+            arp_.ask(name, *address, sender);
+        else
+            solicit(icmp, index, *address);
     }
     handle_(std::move(read));
     timer_.expires_after(Neighbors::kRound);
