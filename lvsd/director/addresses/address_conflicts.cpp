@@ -8,9 +8,10 @@
 namespace lvs::director {
 namespace {
 
-constexpr Duration kBatchInterval = std::chrono::seconds(5);
-constexpr std::size_t kProbesInBatch = 64;  // so ten thousand addresses cause no ARP flood
+// These intervals hold for all addresses together, because switches with ARP inspection limit the rate of a port.
+constexpr Duration kProbeInterval = std::chrono::seconds(1);
 constexpr Duration kRivalProbeInterval = std::chrono::milliseconds(500);
+constexpr Duration kShortestSweep = std::chrono::seconds(5);  // over all addresses
 constexpr int kMaxUnanswered = 4;
 // A director that takes over announces the address at once. Its claim can arrive before our new role is known here.
 constexpr Duration kRoleDelay = std::chrono::milliseconds(250);
@@ -65,19 +66,18 @@ bool AddressConflicts::on_claim(Time now, const vrrp::Claim& claim) {
 
 AddressConflicts::Effects AddressConflicts::step(Time now) {
     Effects out;
-    if (now >= next_batch_) probe_batch(now, out);
+    if (now >= next_probe_) probe_next_address(now, out);
     report_rivals(now, out);
-    for (auto& [router, conflict] : std::exchange(conflicts_, {}))
-        if (follow(now, conflict, out)) conflicts_.emplace(router, conflict);
+    follow_next_conflict(now, out);
     return out;
 }
 
 Time AddressConflicts::deadline() const {
-    auto due = next_batch_;
+    auto due = next_probe_;
     for (const auto& [key, rival] : rivals_)
         if (!rival.is_reported) due = std::min(due, rival.seen + kRoleDelay);
     for (const auto& [router, conflict] : conflicts_)
-        due = std::min(due, conflict.next_probe);
+        due = std::min(due, std::max(conflict.next_probe, next_rival_probe_));
     return due;
 }
 
@@ -88,14 +88,18 @@ std::string AddressConflicts::describe() const {
     return {};
 }
 
-void AddressConflicts::probe_batch(Time now, Effects& out) {
+void AddressConflicts::probe_next_address(Time now, Effects& out) {
+    const auto count = std::max<Duration::rep>(std::ssize(addresses_), 1);
+    next_probe_ = now + std::max(kProbeInterval, kShortestSweep / count);
+
     auto next = last_probed_ ? addresses_.upper_bound(*last_probed_) : addresses_.begin();
-    for (std::size_t i = 0; i < std::min(kProbesInBatch, addresses_.size()); ++i, ++next) {
+    for (std::size_t i = 0; i < addresses_.size(); ++i, ++next) {
         if (next == addresses_.end()) next = addresses_.begin();
+        if (!held(now, next->first)) continue;
         last_probed_ = next->first;
-        if (held(now, next->first)) out.probes.push_back({next->second.interface, next->first});
+        out.probes.push_back({next->second.interface, next->first});
+        return;
     }
-    next_batch_ = now + kBatchInterval;
 }
 
 void AddressConflicts::report_rivals(Time now, Effects& out) {
@@ -110,10 +114,19 @@ void AddressConflicts::report_rivals(Time now, Effects& out) {
     }
 }
 
+// The conflicts take turns.
+void AddressConflicts::follow_next_conflict(Time now, Effects& out) {
+    std::erase_if(conflicts_, [&](const auto& entry) { return !held(now, entry.second.address); });
+    const auto next =
+        std::ranges::min_element(conflicts_, {}, [](const auto& entry) { return entry.second.next_probe; });
+    if (next == conflicts_.end() || now < std::max(next->second.next_probe, next_rival_probe_)) return;
+
+    next_rival_probe_ = now + kRivalProbeInterval;
+    if (!follow(now, next->second, out)) conflicts_.erase(next);
+}
+
 bool AddressConflicts::follow(Time now, Conflict& conflict, Effects& out) {
-    const auto* ours = held(now, conflict.address);
-    if (!ours) return false;
-    if (now < conflict.next_probe) return true;
+    const auto* ours = &addresses_.at(conflict.address);
     if (conflict.unanswered++ < kMaxUnanswered) {
         out.probes.push_back({ours->interface, conflict.address});
         conflict.next_probe = now + kRivalProbeInterval;

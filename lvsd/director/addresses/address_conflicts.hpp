@@ -59,7 +59,8 @@ private:
     // Null unless the router of the address has been master for kSettled.
     [[nodiscard]] const Address* held(Time now, const IpAddress& address) const;
     [[nodiscard]] const Address* contested(Time now, const vrrp::Claim& claim) const;
-    void probe_batch(Time now, Effects& out);
+    void probe_next_address(Time now, Effects& out);
+    void follow_next_conflict(Time now, Effects& out);
     void report_rivals(Time now, Effects& out);
     [[nodiscard]] bool follow(Time now, Conflict& conflict, Effects& out);  // false: it has ended
 
@@ -68,7 +69,8 @@ private:
     std::map<std::pair<IpAddress, vrrp::Mac>, Rival> rivals_;
     std::map<std::string, Conflict> conflicts_;  // by router
     std::optional<IpAddress> last_probed_;
-    Time next_batch_;
+    Time next_probe_;
+    Time next_rival_probe_;
 };
 
 }  // namespace lvs::director

@@ -70,6 +70,34 @@ TEST_F(AddressConflictsTest, AFailoverIsNoConflict) {
     EXPECT_THAT(run_for(1min), IsEmpty()) << "the next master";
 }
 
+TEST_F(AddressConflictsTest, AnyNumberOfConflictsIsFoundWithThreeProbesASecond) {
+    model::Config config;
+    std::set<std::string> names;
+    for (std::uint32_t i = 1; i <= 100; ++i) {
+        auto& router = config.routers.emplace_back();
+        router.name = std::to_string(i);
+        router.addresses.emplace_back().address = IpAddress::from_v4(i);
+        names.insert(router.name);
+    }
+    conflicts.configure(config);
+    conflicts.set_masters(now, names);
+
+    std::vector<Time> sent;
+    std::size_t warnings = 0;
+    for (const auto end = now + 105s; now < end; now = conflicts.deadline()) {
+        const auto effects = conflicts.step(now);
+        warnings += effects.events.size();
+        for (const auto& probe : effects.probes) {
+            sent.push_back(now);
+            conflicts.on_claim(now, {probe.address, claim.mac, true});
+        }
+    }
+
+    EXPECT_EQ(warnings, names.size());
+    for (std::size_t i = 3; i < sent.size(); ++i)
+        ASSERT_GE(sent[i] - sent[i - 3], 1s);
+}
+
 TEST_F(AddressConflictsTest, ForgedMacAddressesCannotFloodTheLog) {
     EXPECT_THAT(run_for(1min), IsEmpty());
     for (int i = 0; i < 5000; ++i) {
