@@ -486,7 +486,7 @@ void Machine::on_advert_due(Time now, Effects& out) {
 }
 
 void Machine::on_announce_due(Time now, Effects& out) {
-    out.add(Announce{});
+    out.add(Announce{.is_repeat = announce_step_ > 0 && !contested_});
     start_announcing(now, announce_step_ + 1);
 }
 

@@ -419,6 +419,8 @@ struct RemoveAddresses {
     friend bool operator==(const RemoveAddresses&, const RemoveAddresses&) = default;
 };
 struct Announce {  // one GARP or NA for every address
+    // Nothing is known to have changed since the last one, so it need not hurry.
+    bool is_repeat = false;
     friend bool operator==(const Announce&, const Announce&) = default;
 };
 struct Ready {  // would take over, waits for Promote

@@ -9,6 +9,17 @@ constexpr Duration kQueueDrains = std::chrono::milliseconds(5);
 
 }  // namespace
 
+void Announcer::start() {
+    next_ = 0;
+    is_repeat_ = false;
+}
+
+void Announcer::repeat() {
+    if (has_more()) return;
+    next_ = 0;
+    is_repeat_ = true;
+}
+
 // Counts the consecutive addresses from `first` on that are on the same interface.
 std::size_t Announcer::same_place(std::size_t first, std::size_t max) const {
     std::size_t count = 1;

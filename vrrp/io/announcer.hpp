@@ -12,7 +12,11 @@ class Announcer {
 public:
     Announcer(const InstanceCore& core, const Placement& placement) : core_(core), placement_(placement) {}
 
-    void start() { next_ = 0; }
+    // Begins a pass over all addresses, because the neighbours may have a wrong MAC address.
+    void start();
+    // Begins a pass that may be slow. A pass that is under way goes on instead, or it might never reach its end.
+    void repeat();
+    [[nodiscard]] bool is_repeat() const { return is_repeat_; }
     void stop() { next_ = SIZE_MAX; }
     [[nodiscard]] bool has_more() const { return next_ < placement_.addresses().size(); }
     [[nodiscard]] Time paused_until() const { return paused_until_; }
@@ -27,6 +31,7 @@ private:
     const Placement& placement_;
     std::size_t next_ = SIZE_MAX;  // among the addresses
     Time paused_until_{};          // the queue of the interface was full
+    bool is_repeat_ = false;
 };
 
 }  // namespace lvs::vrrp::io

@@ -272,8 +272,11 @@ void Instance::on(Time now, const RemoveAddresses&) {
     addresses_.remove();
 }
 
-void Instance::on(Time, const Announce&) {
-    announcer_.start();
+void Instance::on(Time, const Announce& effect) {
+    if (effect.is_repeat)
+        announcer_.repeat();
+    else
+        announcer_.start();
 }
 void Instance::on(Time, const Ready&) {}
 

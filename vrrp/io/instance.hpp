@@ -64,6 +64,7 @@ public:
     [[nodiscard]] bool announcing() const {
         return has_all_grants() && !addresses_.is_adding() && announcer_.has_more();
     }
+    [[nodiscard]] bool is_repeating() const { return announcer_.is_repeat(); }
     [[nodiscard]] Time announces_after() const { return announcer_.paused_until(); }
     [[nodiscard]] RouterStatus status() const;
 

@@ -88,6 +88,7 @@ void VrrpThread::run() {
         run_timers();
         run_trackers();
         announce();
+        repeat_announcement();
     }
     addresses_.stop();
     on_results();
@@ -175,8 +176,8 @@ void VrrpThread::after(Instance& instance) {
     else
         timers_.clear(instance.timer);
     instance.save_role();
-    const auto listed = std::find(announcing_.begin(), announcing_.end(), &instance);
-    if (instance.announcing() && listed == announcing_.end()) announcing_.push_back(&instance);
+    auto& queue = instance.is_repeating() ? repeating_ : announcing_;
+    if (instance.announcing() && std::ranges::find(queue, &instance) == queue.end()) queue.push_back(&instance);
     if (instance.router().group.empty() || moving_) return;
     const auto group = groups_.find(instance.router().group);
     if (group == groups_.end()) return;
@@ -190,8 +191,20 @@ void VrrpThread::announce() {
     if (announcing_.empty()) return;
     const Time now = read_clock();
     std::erase_if(announcing_, [&](Instance* instance) {
-        return !instance->announce(pacer(instance->index()), now, kAnnounceBudget);
+        return instance->is_repeating() || !instance->announce(pacer(instance->index()), now, kAnnounceBudget);
     });
+}
+
+// Sends one repeated announcement, unless a first one is waiting. The routers take turns.
+void VrrpThread::repeat_announcement() {
+    if (repeating_.empty() || !announcing_.empty()) return;
+    const Time now = read_clock();
+    if (repeat_pacer_.take(now, 1) == 0) return;
+
+    auto* instance = repeating_.front();
+    instance->announce(pacer(instance->index()), now, 1);
+    std::ranges::rotate(repeating_, repeating_.begin() + 1);
+    std::erase_if(repeating_, [](const Instance* each) { return !each->announcing(); });
 }
 
 Pacer& VrrpThread::pacer(int index) {
@@ -206,6 +219,8 @@ void VrrpThread::set_garp_rate(std::uint32_t per_second, std::uint32_t burst) {
 }
 
 std::optional<Time> VrrpThread::next_announcement() {
+    if (announcing_.empty() && !repeating_.empty()) return repeat_pacer_.ready_at(1);
+
     std::optional<Time> next;
     for (const auto* instance : announcing_) {
         const auto at = std::max(pacer(instance->index()).ready_at(kAnnounceSlice), instance->announces_after());
@@ -533,6 +548,7 @@ void VrrpThread::add_timer(Instance& instance) {
     *place = &instance;
     instance.timer = static_cast<std::uint32_t>(place - timer_owners_.begin());
     timers_.reserve(timer_owners_.size());
+    repeating_.reserve(timer_owners_.capacity());
 }
 
 // Must precede the destruction of an instance.
@@ -541,6 +557,7 @@ void VrrpThread::retire(Instance& instance) {
     timers_.clear(instance.timer);
     timer_owners_[instance.timer] = nullptr;
     std::erase(announcing_, &instance);
+    std::erase(repeating_, &instance);
 }
 
 void VrrpThread::apply_one(std::uint32_t id, Family family, const Router& router, bool starts_held) {

@@ -108,6 +108,7 @@ private:
     void receive_all();
     void run_timers();
     void announce();
+    void repeat_announcement();
     [[nodiscard]] Pacer& pacer(int index);
     [[nodiscard]] std::optional<Time> next_announcement();
     void regroup();
@@ -156,6 +157,9 @@ private:
     std::vector<Instance*> timer_owners_;  // by Instance::timer; null: free
     std::vector<Instance*> announcing_;
     std::map<int, Pacer> pacers_;  // by interface
+    std::vector<Instance*> repeating_;
+    // Switches with ARP inspection commonly allow a port 15 packets a second, and VLANs share a port.
+    Pacer repeat_pacer_{5, 2};
     std::map<std::string, std::vector<Instance*>> groups_;
     std::vector<Member> members_;                  // scratch
     std::vector<SavedRole> former_;                // until the first apply()
