@@ -70,13 +70,6 @@ lvs::Level parse_level(const std::string& name) {
     return name == "debug" ? lvs::Level::debug : lvs::Level::info;
 }
 
-// lvsd follows no link when it opens a log, but /var/log may be one.
-std::string resolved(const std::string& path) {
-    std::error_code error;
-    const auto out = std::filesystem::canonical(path, error);
-    return error ? std::filesystem::absolute(path, error) : out;
-}
-
 void declare(CLI::App& cli, Arguments& arguments) {
     auto& options = arguments.options;
     cli.add_option("--config", options.config_path, "configuration file")->capture_default_str();
@@ -118,8 +111,7 @@ void declare(CLI::App& cli, Arguments& arguments) {
     cli.add_option("--state-dir", options.state_dir, "directory for the state that survives a restart")
         ->capture_default_str();
     cli.add_option("--log-dir", options.log_dir, "directory for the access logs; without it they go to standard error")
-        ->envname("LOGS_DIRECTORY")
-        ->transform(resolved);
+        ->envname("LOGS_DIRECTORY");
     cli.add_option("--checker", options.checker_path, "program that runs the health checks")->capture_default_str();
     cli.add_option("--log-level", arguments.log_level, "log messages of this level and above")
         ->check(CLI::IsMember({"error", "warning", "notice", "info", "debug"}))

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "checkers/kinds/agent_reply.hpp"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 
 #include "checkers/reason.hpp"
+#include "lvsd/base/text.hpp"
 
 namespace lvs::checkers {
 
@@ -15,15 +16,16 @@ struct Answer {
     std::optional<bool> healthy;
     std::optional<std::uint16_t> weight;
     Advice advice = Advice::none;
-    std::string unknown;
+    std::vector<std::string_view> known_words;
 };
 
-void read_word(std::string_view word, Answer& answer) {
+// Returns whether the word has a meaning.
+bool read_word(std::string_view word, Answer& answer) {
     if (word.ends_with('%')) {
         const auto percent = parse_number(word.substr(0, word.size() - 1));
         if (percent && *percent <= 1000) {
             answer.weight = static_cast<std::uint16_t>(*percent);
-            return;
+            return true;
         }
     }
     if (word == "up" || word == "ready") {
@@ -34,26 +36,24 @@ void read_word(std::string_view word, Answer& answer) {
         answer.advice = Advice::maint;
     } else if (word == "down" || word == "fail" || word == "fail(ed)" || word == "failed" || word == "stopped") {
         answer.healthy = false;
-    } else if (answer.unknown.empty()) {
-        answer.unknown = word;
+    } else {
+        return false;
     }
+    return true;
 }
 
 Answer read_answer(std::string_view line) {
-    constexpr std::string_view kBetween = " \t,";
-    line = line.substr(0, line.find('#'));
     Answer answer;
-    while (!line.empty()) {
-        const auto begin = line.find_first_not_of(kBetween);
-        if (begin == std::string_view::npos) break;
-        const auto end = std::min(line.find_first_of(kBetween, begin), line.size());
-        read_word(line.substr(begin, end - begin), answer);
-        line.remove_prefix(end);
-    }
+    for (const auto word : split_words(line.substr(0, line.find('#')), " \t,"))
+        if (read_word(word, answer)) answer.known_words.push_back(word);
     return answer;
 }
 
 }  // namespace
+
+std::string known_words(std::string_view line) {
+    return fmt::format("{}", fmt::join(read_answer(line).known_words, " "));
+}
 
 Verdict evaluate_agent_reply(std::string_view line, std::string_view who, std::string_view sent) {
     const auto answer = read_answer(line);

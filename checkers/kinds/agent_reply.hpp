@@ -5,6 +5,7 @@
 // combine several words, separated by spaces, tabs and commas. Text after '#' is ignored.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "checkers/checkers.hpp"
@@ -13,5 +14,8 @@ namespace lvs::checkers {
 
 // `who`, as in "the agent", begins the reason. The reason repeats no word of `sent`.
 [[nodiscard]] Verdict evaluate_agent_reply(std::string_view line, std::string_view who, std::string_view sent = {});
+
+// Returns the words of the line that have a meaning, with a blank between them.
+[[nodiscard]] std::string known_words(std::string_view line);
 
 }  // namespace lvs::checkers

@@ -50,7 +50,11 @@ public:
         if (file.error != 0)
             return Verdict::skipped("not checked: cannot read the file: " +
                                     std::generic_category().message(file.error));
-        return evaluate_agent_reply(std::string_view(file.text).substr(0, file.text.find_first_of("\r\n")), "the file");
+
+        // Every user sees the reason, and the file may be private.
+        const auto words = known_words(std::string_view(file.text).substr(0, file.text.find_first_of("\r\n")));
+        if (words.empty()) return Verdict::bad("expected up, down, drain, maint or a percentage in the first line");
+        return evaluate_agent_reply(words, "the file");
     }
 
 private:

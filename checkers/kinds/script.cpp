@@ -76,7 +76,7 @@ public:
 
     Verdict on_command(const runner::CommandEnd& end) override {
         using How = runner::CommandEnd::How;
-        if (end.how == How::not_started || end.how == How::lost)  // this says nothing about the server
+        if (end.how == How::not_started || end.is_own_fault())  // this says nothing about the server
             return Verdict::skipped("not checked: the script " + to_string(end));
         if (end.how != How::exited) return Verdict::bad("the script " + to_string(end) + said(end));
         if (plan_.weight == Source::exit && end.number >= 2 && end.number <= 102) {

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <set>
+#include <span>
 #include <string_view>
 
 #include "lvsd/base/text.hpp"
@@ -13,6 +14,7 @@ namespace lvs {
 namespace {
 
 constexpr std::size_t kMaxScripts = 64, kMaxScriptFaults = 16;
+constexpr std::size_t kMaxInterpreterLine = 256;  // bytes, as in execve(2)
 constexpr std::string_view kPunctuation = " \t\r\"'`;|&<>(){},=";
 
 bool is_listed(std::string_view word, std::string_view list) {
@@ -177,6 +179,111 @@ bool is_shell_command(const std::vector<std::string>& argv) {
     return argv.size() > 2 && is_listed(last_name(argv[0]), "sh bash") && argv[1] == "-c";
 }
 
+// Splits a command of sh(1) into its words, and removes their quotes.
+std::vector<std::string> unquoted_words(std::string_view command) {
+    std::vector<std::string> words;
+    for (const auto quoted : split_commands(command, " \t")) {
+        std::string word(quoted);
+        std::erase_if(word, [](char c) { return c == '"' || c == '\''; });
+        if (!word.empty()) words.push_back(std::move(word));
+    }
+    return words;
+}
+
+class CodeFinder {
+public:
+    explicit CodeFinder(const ReadScript& read) : read_(read) {}
+
+    void add_command(std::span<const std::string> words) {
+        const auto program = std::ranges::find_if_not(words, precedes_program);
+        if (program == words.end()) return;
+        add_file(path_of(*program));
+
+        const std::span arguments(program + 1, words.end());
+        auto name = last_name(*program);
+        name = name.substr(0, name.find_first_of("0123456789"));  // python3.11
+        if (is_listed(name, kWrappers)) add_wrapped(arguments);
+        if (is_listed(name, kShells)) add_script(arguments, true);
+        if (is_listed(name, kInterpreters)) add_script(arguments, false);
+
+        // The first path after flock(1) is its lock.
+        const auto lock = std::ranges::find_if(arguments, [](const auto& word) { return word.contains('/'); });
+        if (name == "flock" && lock != arguments.end()) add_wrapped({lock + 1, arguments.end()});
+    }
+
+    std::set<std::string> files;
+
+private:
+    static constexpr std::string_view kShells = "sh bash dash ksh zsh . source";
+    static constexpr std::string_view kInterpreters = "python perl ruby php node lua";
+    static constexpr std::string_view kWrappers =
+        "keepalived-notify env timeout nice ionice nohup setsid stdbuf taskset chrt";
+
+    // True for a keyword of sh(1), and for the assignment of a variable.
+    static bool precedes_program(const std::string& word) {
+        return is_listed(word, "exec command if then elif else while until do ! {") || word.find('=') < word.find('/');
+    }
+
+    // Programs run in the folder "/". Empty: there is no program with this plain name.
+    [[nodiscard]] std::string path_of(const std::string& word) const {
+        if (!word.contains('/')) return locate_program(word, read_);
+        return word.starts_with('/') ? word : '/' + word;
+    }
+
+    // The options of a wrapper, and their values, name no program.
+    void add_wrapped(std::span<const std::string> arguments) {
+        const auto is_program = [this](const std::string& word) { return !path_of(word).empty(); };
+        add_command({std::ranges::find_if(arguments, is_program), arguments.end()});
+    }
+
+    // The script is the first file among the arguments, unless an option says that the code itself follows.
+    void add_script(std::span<const std::string> arguments, bool is_shell) {
+        for (auto word = arguments.begin(); word != arguments.end(); ++word) {
+            if (!word->starts_with('-') && word->contains('/')) {
+                add_file(path_of(*word));
+                if (read_(path_of(*word))) return;  // otherwise it may be a folder of libraries
+            }
+
+            const bool has_letters = word->starts_with('-') && !word->starts_with("--");
+            if (is_shell && has_letters && word->contains('c') && word + 1 != arguments.end()) {
+                add_shell_code(word[1]);
+                return;
+            }
+            if (!is_shell && is_listed(*word, "-c -m -r -e -le -ne -pe")) return;
+        }
+    }
+
+    void add_shell_code(std::string code) {
+        for (auto at = code.find("\\\n"); at != std::string::npos; at = code.find("\\\n", at))
+            code.erase(at, 2);
+
+        for (const auto line : lines_of(code)) {
+            int open_parentheses = 0;
+            for (const auto command : split_commands(line, ";&|()")) {
+                const std::string_view before(line.data(), command.data());
+                if (before.ends_with('(')) ++open_parentheses;
+
+                // Arguments follow "$(...)" and a redirection, but a command follows a pattern of `case`.
+                if (before.ends_with(')') && open_parentheses > 0)
+                    --open_parentheses;
+                else if (!before.ends_with(">&") && !before.ends_with(">|"))
+                    add_command(unquoted_words(command));
+            }
+        }
+    }
+
+    void add_file(const std::string& path) {
+        if (path.empty() || files.contains(path)) return;
+        files.insert(path);
+
+        const auto text = read_(path).value_or("");
+        if (text.starts_with("#!") && files.size() < kMaxScripts)
+            add_command(split_words<std::string>(lines_of(text.substr(0, kMaxInterpreterLine)).front().substr(2)));
+    }
+
+    const ReadScript& read_;
+};
+
 }  // namespace
 
 std::vector<ScriptFault> script_faults(const std::vector<std::string>& argv, const ReadScript& read) {
@@ -203,6 +310,12 @@ std::vector<std::string> wrapped_programs(const std::vector<std::string>& argv) 
         if (!argv[2].contains(")" + std::string(words[0]))) out.emplace(words[0]);  // not "$(pwd)/name"
     }
     return {out.begin(), out.end()};
+}
+
+std::set<std::string> code_files(const std::vector<std::string>& argv, const ReadScript& read) {
+    CodeFinder finder(read);
+    finder.add_command(argv);
+    return finder.files;
 }
 
 }  // namespace lvs

@@ -5,7 +5,7 @@ lvs_library(lvs_cluster branches.cpp encoding.cpp history.cpp lineage.cpp link_a
 target_link_libraries(lvs_cluster PUBLIC lvs_base Boost::headers PRIVATE lvs_peers lvs_protobuf)
 
 find_package(OpenSSL 3 REQUIRED)
-lvs_library(lvs_cluster_io io/bundle_files.cpp io/file_owner.cpp io/link_client.cpp io/store_files.cpp)
+lvs_library(lvs_cluster_io io/bundle_files.cpp io/link_client.cpp io/store_files.cpp)
 target_link_libraries(lvs_cluster_io PUBLIC lvs_cluster lvs_config lvs_runtime PRIVATE lvs_netlink)
 add_executable(lvsd-link io/link_main.cpp io/link_tls.cpp)
 target_link_libraries(lvsd-link PRIVATE lvs_sandbox Boost::headers OpenSSL::SSL Threads::Threads)

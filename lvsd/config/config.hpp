@@ -66,8 +66,10 @@ struct Sources {
 [[nodiscard]] std::vector<std::string> files_matching(const std::string& pattern);  // sorted
 // The patterns of `include` in the text of a main file, as it has them. Empty also if the text is no valid TOML.
 [[nodiscard]] std::vector<std::string> included_patterns(std::string_view text);
-// Also reads a pipe. It stops soon after kMaxFileSize bytes.
-[[nodiscard]] Result<std::string> read_text(const std::string& path);
+// These two also read a pipe, and stop one byte after kMaxFileSize. The context of an error is its whole reason. The
+// operator names the main file on the command line, so only an included one needs the rule of resolved_path.hpp.
+[[nodiscard]] Result<std::string> read_main_file(const std::string& path);
+[[nodiscard]] Result<std::string> read_included_file(const std::string& path);
 // Whether the mode of the file or of a folder above it keeps other users out. False if it does not exist.
 [[nodiscard]] bool is_restricted(const std::string& path);
 // True: load() would read the same texts again.

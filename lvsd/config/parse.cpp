@@ -128,7 +128,7 @@ Loaded conclude(std::vector<Value> files, std::span<const KindSpec> kinds, const
 // ---- files ------------------------------------------------------------------------------------------------
 
 std::string unreadable(const Error& error) {
-    return fmt::format("cannot be read: {}", error.code.message());
+    return fmt::format("cannot be read: {}", error.context);
 }
 
 std::vector<std::string> patterns_in(const Table::value_type& include, Report& report) {
@@ -146,7 +146,7 @@ public:
 
     Loaded read(std::string_view director) {
         sources_.director = director;
-        read_file(path_, "", 0);
+        add_toml_file(path_, "", 0);
         if (!files_.empty()) follow_includes();
         if (files_.empty()) return {std::nullopt, report_.take(), {}, {}};
         const auto read_named = [this](const std::string& path) {
@@ -167,7 +167,8 @@ private:
         return instead_ != nullptr && instead_->contains(path);
     }
 
-    void read_file(const std::string& path, const std::string& name, std::uint32_t number) {
+    void add_toml_file(const std::string& path, const std::string& name, std::uint32_t number) {
+        const auto read_text = name.empty() ? read_main_file : read_included_file;
         auto text = is_given(path) ? instead_->at(path) : read_text(path);
         if (!text) return report_.add({0, 0, number}, unreadable(text.error()), Audience::everybody);
         auto value = read_toml(*text, report_, number);
@@ -193,7 +194,7 @@ private:
             if (found.empty() && !has_wildcard)
                 report_.add(place, fmt::format("included file {} does not exist", in_quotes(pattern)));
             for (const auto& path : found)
-                read_file(path, path.substr(pattern.size() - written.size()), report_.add_file(path));
+                add_toml_file(path, path.substr(pattern.size() - written.size()), report_.add_file(path));
         }
     }
 

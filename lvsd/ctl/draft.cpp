@@ -10,6 +10,7 @@
 #include <filesystem>
 
 #include "lvsd/config/config.hpp"
+#include "lvsd/runtime/resolved_path.hpp"
 
 namespace lvs::ctl {
 namespace {
@@ -28,7 +29,7 @@ Result<std::string> read_input(std::size_t limit) {
 }
 
 std::unexpected<Error> unreadable_draft(const std::string& path, const Error& error) {
-    return std::unexpected(Error{error.code, fmt::format("{}: cannot be read: {}", path, error.code.message())});
+    return std::unexpected(Error{error.code, fmt::format("{}: cannot be read: {}", path, reason_of(error))});
 }
 
 }  // namespace
@@ -36,7 +37,7 @@ std::unexpected<Error> unreadable_draft(const std::string& path, const Error& er
 Result<model::DraftFiles> read_draft(const std::string& path) {
     namespace fs = std::filesystem;
     const bool is_input = path == model::kStandardInput || path == "/dev/stdin";
-    const auto text = is_input ? read_input(config::kMaxFileSize) : config::read_text(path);
+    const auto text = is_input ? read_input(config::kMaxFileSize) : config::read_main_file(path);
     if (!text) return unreadable_draft(path, text.error());
     if (is_input || !fs::is_regular_file(path)) {
         if (text->empty()) return fail(std::errc::invalid_argument, "the input is empty; expected a configuration");
@@ -48,7 +49,7 @@ Result<model::DraftFiles> read_draft(const std::string& path) {
     for (const auto& pattern : config::included_patterns(*text)) {
         if (pattern.starts_with('/')) continue;
         for (const auto& included : config::files_matching(main.parent_path() / pattern)) {
-            const auto more = config::read_text(included);
+            const auto more = config::read_included_file(included);
             if (!more) return unreadable_draft(included, more.error());
             bytes += more->size();
             if (bytes > kMaxDraft)

@@ -21,6 +21,7 @@
 #include "lvsd/model/grants.hpp"
 #include "lvsd/peers/stance.hpp"
 #include "lvsd/peers/vote.hpp"
+#include "lvsd/preflight/configured_paths.hpp"
 #include "lvsd/preflight/obstacles.hpp"
 #include "lvsd/proxy/move.hpp"
 #include "lvsd/runner/command.hpp"
@@ -59,7 +60,7 @@ struct ConfigLoaded {  // answers ReadConfig
     std::set<Endpoint> occupied{};       // addresses of services with routes on which a program listens, perhaps lvsd
     bool has_ipvs = true;                // its module is loaded
     cluster::DiskChange disk{};          // only with ReadConfig::known
-    std::map<std::string, Error> unwritable{};  // by path: the access logs that lvsd could not open
+    std::vector<preflight::PathFault> path_faults{};
 };
 struct FilesWritten {                  // answers WriteFiles
     std::string error;                 // "write /etc/lvsd/lvsd.toml: Read-only file system"; empty: done

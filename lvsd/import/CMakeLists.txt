@@ -4,7 +4,7 @@ lvs_library(lvs_import import.cpp io/files.cpp text.cpp draft.cpp statement.cpp 
     haproxy/acl.cpp haproxy/read.cpp haproxy/request_set.cpp haproxy/routes.cpp haproxy/rules.cpp haproxy/servers.cpp
     haproxy/services.cpp haproxy/mail.cpp haproxy/harmless.cpp haproxy/databases.cpp haproxy/redis.cpp
     haproxy/checks.cpp haproxy/tuning.cpp haproxy/users.cpp)
-target_link_libraries(lvs_import PUBLIC lvs_config PRIVATE lvs_proxy_tls crypt)
+target_link_libraries(lvs_import PUBLIC lvs_config PRIVATE lvs_files lvs_proxy_tls crypt)
 
 add_executable(lvsd-import io/main.cpp)
 target_link_libraries(lvsd-import PRIVATE lvs_import lvs_checkers)

@@ -112,7 +112,7 @@ void read_global_block(const Statement& statement, bool is_late, Globals& out, c
         {"enable_script_security",
          [&](const Statement& s) {
              out.has_script_security = true;
-             scope.note(s.place, "enable_script_security: lvsd does not check who can change a program");
+             scope.note(s.place, "enable_script_security: in lvsd, root never runs a program that others can change");
          }},
         {"vrrp_startup_delay",
          [&](const Statement& s) {

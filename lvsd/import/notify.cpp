@@ -94,6 +94,18 @@ void warn_if_disabled(const Words& argv, const std::string& user, Place place, c
                    kind == ScriptFault::Kind::cannot_start
                        ? text + ". It has never run: keepalived 2.2 can count that as a success, and lvsd does not"
                        : text);
+
+    if (runs_as == "root" && state == ProgramState::writable) {
+        const auto text = fmt::format(
+            "lvsd will not run {} as root, because other users than root can change it; fix that or remove it",
+            program);
+        // With enable_script_security keepalived has served without the program, and lvsd would wait for its result.
+        if (globals.has_script_security)
+            scope.unsafe(place, text);
+        else
+            scope.warn(place, text);
+    }
+
     std::string why;
     if (state == ProgramState::missing)
         why = "it does not exist on this machine or is not executable";
@@ -101,8 +113,6 @@ void warn_if_disabled(const Words& argv, const std::string& user, Place place, c
         why = fmt::format("this machine has no user {}", runs_as);
     else if (globals.has_script_security && user.empty() && globals.lacks_script_user)
         why = "enable_script_security needs script_user or a user keepalived_script";
-    else if (globals.has_script_security && runs_as == "root" && state == ProgramState::writable)
-        why = "other users than root can change it";
     if (why.empty()) return;
     const auto text = fmt::format(
         "keepalived disables {} and goes on without it, because {}. lvsd tries to run "

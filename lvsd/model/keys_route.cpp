@@ -170,16 +170,17 @@ constexpr std::array kMatchRows{
                                              "`set_response_headers` has a Content-Type.",
                                       .example = R"("User-agent: *\nDisallow: /\n")",
                                       .otherwise = "from status 400 on the error page, and otherwise nothing"})),
-    KeyRow(only_on(Planes::http), Audience::everybody, Impact::visible,
-           of_action<&Webroot::directory>(
-               {.key = "webroot",
-                .min = 1,
-                .max = 1024,
-                .doc = "Instead of servers: the response is the file at this directory plus the path of the request, "
-                       "as `certbot --webroot` writes it. `path` must end with a slash. lvsd serves up to 256 files "
-                       "directly below it. Each must be readable by everybody and have at most 4096 bytes, and no part "
-                       "of its path may be a symbolic link.",
-                .example = R"("/var/lib/acme")"})),
+    KeyRow(
+        only_on(Planes::http), Audience::everybody, Impact::visible,
+        of_action<&Webroot::directory>(
+            {.key = "webroot",
+             .min = 1,
+             .max = 1024,
+             .doc = "Instead of servers: the response is the file at this directory plus the path of the request, "
+                    "as `certbot --webroot` writes it. `path` must end with a slash. lvsd serves up to 256 files "
+                    "directly below it. Each must be readable by everybody and have at most 4096 bytes, and must not "
+                    "be a symbolic link.",
+             .example = R"("/var/lib/acme")"})),
     KeyRow(only_on(Planes::http), Audience::everybody, Impact::visible,
            of_path<&PathChange::strips_prefix>({.key = "strip_prefix",
                                                 .doc = "The servers get the path without the part that has matched: "

@@ -6,7 +6,7 @@ target_link_libraries(lvs_runner PUBLIC lvs_base PRIVATE Boost::headers)
 lvs_library(lvs_runner_client io/client.cpp)
 target_link_libraries(lvs_runner_client PUBLIC lvs_runner lvs_runtime)
 add_executable(lvsd-runner io/jobs.cpp io/files.cpp io/main.cpp io/outside.cpp)
-target_link_libraries(lvsd-runner PRIVATE lvs_runner Boost::headers Threads::Threads)
+target_link_libraries(lvsd-runner PRIVATE lvs_runner lvs_files Boost::headers Threads::Threads)
 # The program that looks up host names, and the part of it that lvsd shares.
 pkg_check_modules(CARES REQUIRED IMPORTED_TARGET libcares)
 lvs_library(lvs_resolver resolver.cpp)

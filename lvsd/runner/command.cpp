@@ -43,7 +43,8 @@ Result<void> validate(const Command& command) {
 }
 
 bool CommandEnd::is_own_fault() const {
-    return how == How::lost || (how == How::not_started && (number == EAGAIN || is_shortage(number)));
+    if (how == How::not_started) return number == EAGAIN || is_shortage(number);
+    return how == How::lost || how == How::refused;
 }
 
 std::string to_string(const CommandEnd& end) {
@@ -57,6 +58,8 @@ std::string to_string(const CommandEnd& end) {
                    in_words(end.took);
         case CommandEnd::How::not_started:
             return "could not be started: " + std::generic_category().message(end.number);
+        case CommandEnd::How::refused:
+            return "was refused: lvsd will not " + end.errors;
         case CommandEnd::How::lost:
             return "was lost with the process that ran it";
     }

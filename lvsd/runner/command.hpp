@@ -13,8 +13,8 @@ namespace lvs::runner {
 struct Command {
     std::vector<std::string> argv{};         // argv[0] is an absolute path; no shell comes in between
     std::vector<std::string> environment{};  // "NAME=value"; besides them there is only PATH
-    // A name, or several with commas in between: the first that exists. Empty: the user lvsd runs as. Names are looked
-    // up in the program's own process, because a name service can take long.
+    // A name, or several with commas in between: the first that exists. Names are looked up in the program's own process,
+    // because a name service can take long. Empty: this is a program of lvsd itself, and it runs as the user of lvsd.
     std::string user{};
     Duration timeout = std::chrono::seconds(10);  // then the whole process group is killed
     std::uint16_t max_output = 0;  // bytes of its standard output that are kept, if more than CommandEnd::kMaxTail
@@ -32,6 +32,7 @@ struct CommandEnd {
         signalled,    // number: the signal
         timed_out,    // killed at its deadline, unless the number is kLeftRunning
         not_started,  // number: an errno
+        refused,      // root does not run it, because another user can change it; `errors` has the refusal
         lost,         // the runner process died; the program's result is not known
     };
     static constexpr int kLeftRunning = 1;
@@ -46,7 +47,7 @@ struct CommandEnd {
     std::string output{};
     std::string errors{};
     [[nodiscard]] bool is_success() const { return how == How::exited && number == 0; }
-    // The runner was lost, or no process, descriptor or memory was left. So the command has no result.
+    // The runner was lost or has refused, or no process, descriptor or memory was left. So the command has no result.
     [[nodiscard]] bool is_own_fault() const;
     friend bool operator==(const CommandEnd&, const CommandEnd&) = default;
 };

@@ -3,41 +3,44 @@
 #include <fmt/core.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs {
-namespace {
 
-constexpr std::size_t kFileBytesMax = 64U << 20U;
-
-Result<void> write_all(int fd, std::string_view content, const std::string& path) {
+Result<void> write_all(const Fd& file, std::string_view content) {
     while (!content.empty()) {
-        const auto written = ::write(fd, content.data(), content.size());
-        if (written < 0 && errno == EINTR) continue;
-        if (written < 0) return fail_errno(errno, fmt::format("write {}", path));
+        const auto written = TEMP_FAILURE_RETRY(::write(file.get(), content.data(), content.size()));
+        if (written < 0) return fail_errno(errno, "write");
         content.remove_prefix(static_cast<std::size_t>(written));
     }
     return {};
 }
 
-}  // namespace
-
-Result<std::string> read_file(const std::string& path) {
-    const Fd fd = open_without_waiting(path);
-    if (!fd) return fail_errno(errno, fmt::format("read {}", path));
+Result<std::string> read_up_to(const Fd& file, std::size_t max_bytes) {
     std::string content;
-    std::array<char, 65536> chunk{};
-    while (true) {
-        const auto got = ::read(fd.get(), chunk.data(), chunk.size());
-        if (got < 0 && errno == EINTR) continue;
-        if (got < 0) return fail_errno(errno, fmt::format("read {}", path));
-        if (got == 0) return content;
+    std::array<char, 65536> chunk;
+    while (content.size() < max_bytes) {
+        const auto wanted = std::min(chunk.size(), max_bytes - content.size());
+        const auto got = TEMP_FAILURE_RETRY(::read(file.get(), chunk.data(), wanted));
+        if (got < 0) return fail_errno(errno, "read");
+        if (got == 0) break;
         content.append(chunk.data(), static_cast<std::size_t>(got));
-        if (content.size() > kFileBytesMax) return fail(std::errc::file_too_large, fmt::format("read {}", path));
     }
+    return content;
+}
+
+Result<std::string> read_file(const std::string& path, std::size_t max_bytes) {
+    const Fd file = open_without_waiting(path);
+    if (!file) return fail_errno(errno, "read " + path);
+
+    auto content = read_up_to(file, max_bytes + 1);
+    if (!content) return fail_errno(content.error().code.value(), "read " + path);
+    if (content->size() > max_bytes) return fail(std::errc::file_too_large, "read " + path);
+    return content;
 }
 
 void sync_directory_of(const std::string& path) {
@@ -49,7 +52,8 @@ Result<void> write_file_atomically(const std::string& path, std::string_view con
     const auto sibling = path + ".new";
     const Fd fd(::open(sibling.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode));
     if (!fd) return fail_errno(errno, fmt::format("create {}", sibling));
-    auto outcome = write_all(fd.get(), content, sibling);
+    auto outcome = write_all(fd, content);
+    if (!outcome) outcome.error().context = "write " + sibling;
     if (outcome && ::fsync(fd.get()) != 0) outcome = fail_errno(errno, fmt::format("sync {}", sibling));
     if (outcome && ::rename(sibling.c_str(), path.c_str()) != 0)
         outcome = fail_errno(errno, fmt::format("rename {} to {}", sibling, path));

@@ -3,24 +3,25 @@
 // The ReadScript of lvsd/base/script.hpp for the files of this machine.
 #pragma once
 
+#include <fcntl.h>
+
 #include <algorithm>
-#include <cstdint>
-#include <filesystem>
-#include <fstream>
 #include <optional>
 #include <string>
+
+#include "lvsd/runtime/resolved_path.hpp"
+#include "lvsd/runtime/runtime.hpp"
 
 namespace lvs {
 
 // Reads at most 256 KiB. It opens no device or pipe, and reads nothing from /proc, whose files have the size 0.
 [[nodiscard]] inline std::optional<std::string> read_script(const std::string& path) {
-    std::error_code error;
-    const auto size = std::filesystem::file_size(path, error);
-    if (error) return std::nullopt;
-    std::string text(std::min<std::uintmax_t>(size, 256U << 10U), '\0');
-    std::ifstream file(path, std::ios::binary);
-    if (!file.read(text.data(), std::ssize(text))) return std::nullopt;
-    return text;
+    const auto resolved = resolve_path(path);
+    if (!resolved || !S_ISREG(resolved->about.st_mode)) return std::nullopt;
+
+    const auto file = resolved->open(O_RDONLY | O_NONBLOCK);
+    if (!file) return std::nullopt;
+    return beginning_of(*file, std::min<std::size_t>(static_cast<std::size_t>(resolved->about.st_size), 256U << 10U));
 }
 
 }  // namespace lvs

@@ -11,6 +11,8 @@
 //   init.hpp             the parent of lvsd in a container
 //   advice.hpp           commands for people where there is no systemd
 //   shared_table.hpp     records in memory that outlives the process
+//   resolved_path.hpp    how root reads, writes and runs the paths of the configuration
+//   file_transaction.hpp replaces a set of such files
 //   read_lease.hpp       whether a file is being written
 //   route.hpp            routes and forwarding of the kernel
 //   processes.hpp        running processes
@@ -55,8 +57,15 @@ public:
 void use_stderr_log();
 void use_journal_log();
 
+// Reads until the end of the file, or until it has `max_bytes`.
+[[nodiscard]] Result<std::string> read_up_to(const Fd& file, std::size_t max_bytes);
+[[nodiscard]] Result<void> write_all(const Fd& file, std::string_view content);
+
+// The functions below trust their path. They are for the files of the system, of the state directory and of the command
+// line. A path from the configuration needs resolved_path.hpp.
+
 // The whole file. It does not wait for a pipe or a device: that is empty, or an error.
-[[nodiscard]] Result<std::string> read_file(const std::string& path);
+[[nodiscard]] Result<std::string> read_file(const std::string& path, std::size_t max_bytes = 64U << 20U);
 // Opens a file for reading. It never waits, whatever kind of file it is.
 [[nodiscard]] Fd open_without_waiting(const std::string& path);
 // At most `max` bytes, by one read. Empty after an error.

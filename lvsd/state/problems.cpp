@@ -99,7 +99,7 @@ constexpr std::array kCauses{
              "journalctl -u lvsd LVSD_EVENT=claim  # remove the cause; lvsd tries again by itself"},
     CauseRow{Cause::tracker_script, AlertKind::driver,
              "the script of a tracker cannot run, so the tracker keeps its last result", "{0}",
-             "systemctl status lvsd  # are tasks, memory or files at their limit?"},
+             "lvsd --check  # if it names no cause: are tasks, memory or files at their limit?"},
     CauseRow{Cause::tracker_check, AlertKind::driver, "lvsd cannot test tracker {1}, so it keeps its last result",
              "{0}", "lvsd --check"},
     CauseRow{Cause::announce, AlertKind::announce, "lvsd cannot control the routes that announce its addresses", "{0}",

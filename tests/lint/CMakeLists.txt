@@ -2,7 +2,7 @@
 # Checks of the sources themselves. Every script also proves that it finds what it looks for.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-foreach(lint includes kmod messages style clauses maps differences guides)
+foreach(lint includes kmod messages style clauses maps differences guides paths)
     add_test(NAME lint.${lint} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${lint}.py)
     add_test(NAME lint.${lint}.self_test
         COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${lint}.py --self-test)

@@ -24,6 +24,7 @@
 #include "lvsd/proxy/io/certificate.hpp"
 #include "lvsd/runtime/exec_words.hpp"
 #include "lvsd/runtime/fd_link.hpp"
+#include "lvsd/runtime/resolved_path.hpp"
 #include "lvsd/runtime/sandbox.hpp"
 
 namespace {
@@ -223,7 +224,7 @@ Report serve(const WorkerArguments& arguments, const std::string& ca_file) {
     const auto library =
         std::filesystem::read_symlink("/proc/self/exe", ignored).replace_filename("lvsd-acme-preload.so");
     const Tools tools{Fd(::open("/proc/self/exe", O_RDONLY)), Fd(::open(library.c_str(), O_RDONLY)), ca_file,
-                      ca_file.empty() ? "" : text_of(ca_file)};
+                      ca_file.empty() ? "" : read_path(ca_file).value_or("")};
     const auto dropped = drop_privileges(arguments.identity, arguments.parent);
     send_report(Alive{});
     if (!dropped) return Failed{plain_text(to_string(dropped.error()))};

@@ -16,7 +16,6 @@
 
 #include "lvsd/backup/io/backup.hpp"
 #include "lvsd/base/text.hpp"
-#include "lvsd/cluster/encoding.hpp"
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/runtime/sandbox.hpp"
 
@@ -71,8 +70,8 @@ Result<std::string> decompress(const std::string& bytes) {
     return read_data(reader, kMaxArchive);
 }
 
-// For each entry: its name, its text in hexadecimal, and the other members of Entry.
-Result<boost::json::array> list_entries(const std::string& bytes, pid_t parent) {
+// Returns for each entry its name, its size, and the other members of Entry. The texts go to `texts`, one after another.
+Result<boost::json::array> list_entries(const std::string& bytes, const Fd& texts, pid_t parent) {
     if (const auto dropped = drop_privileges({}, parent); !dropped) return std::unexpected(dropped.error());
     const auto tar = decompress(bytes);
     if (!tar) return std::unexpected(tar.error());
@@ -93,25 +92,26 @@ Result<boost::json::array> list_entries(const std::string& bytes, pid_t parent) 
         const auto text = read_data(reader, room);
         if (!text) return std::unexpected(text.error());
         room -= text->size();
-        out.push_back(boost::json::array{name, to_hex(*text), mode & 0777U, or_empty(archive_entry_uname(header)),
+        if (const auto written = write_all(texts, *text); !written) return std::unexpected(written.error());
+        out.push_back(boost::json::array{name, text->size(), mode & 0777U, or_empty(archive_entry_uname(header)),
                                          or_empty(archive_entry_gname(header)), S_ISDIR(mode)});
     }
 }
 
 // The result of list_entries(), or its error as a string.
-Result<std::string> list_in_child(const std::string& bytes) {
+Result<std::string> list_in_child(const std::string& bytes, const Fd& texts) {
     const Fd answer(::memfd_create("entries", MFD_CLOEXEC));
     const pid_t parent = ::getpid();
-    const pid_t child = answer ? ::fork() : -1;
+    const pid_t child = answer && texts ? ::fork() : -1;
     if (child < 0) return fail_errno(errno, "start a process");
     if (child == 0) {
-        const auto list = list_entries(bytes, parent);
+        const auto list = list_entries(bytes, texts, parent);
         const auto text = list ? serialize(*list) : serialize(boost::json::string(to_string(list.error())));
-        ::_exit(::write(answer.get(), text.data(), text.size()) == std::ssize(text) ? 0 : 1);
+        ::_exit(write_all(answer, text) ? 0 : 1);
     }
     int status = -1;
     if (::waitpid(child, &status, 0) != child || status != 0) return refusal("its reader has failed");
-    return read_file(fmt::format("/proc/self/fd/{}", answer.get()));
+    return read_file(proc_path(answer));
 }
 
 bool is_safe_name(const std::filesystem::path& name) {
@@ -155,21 +155,32 @@ Result<std::string> pack(Entries entries) {
 }
 
 Result<Entries> unpack(const std::string& bytes) {
-    const auto answer = list_in_child(bytes);
+    const Fd texts(::memfd_create("texts", MFD_CLOEXEC));
+    const auto answer = list_in_child(bytes, texts);
     if (!answer) return std::unexpected(answer.error());
     const auto list = boost::json::parse(*answer);
     if (list.is_string()) return refusal(std::string(list.as_string()));
+
+    ::lseek(texts.get(), 0, SEEK_SET);
     Entries out;
     for (const auto& each : list.as_array()) {
         const auto text = [&each](std::size_t index) { return std::string(each.at(index).as_string()); };
-        Entry entry{cluster::from_hex(text(1)).value_or(""), each.at(2).to_number<unsigned>() & 0777U, text(3), text(4),
+        auto content = read_up_to(texts, std::min(each.at(1).to_number<std::size_t>(), kMaxArchive));
+        if (!content) return std::unexpected(content.error());
+
+        Entry entry{*std::move(content), each.at(2).to_number<unsigned>() & 0777U, text(3), text(4),
                     each.at(5).as_bool()};
         if (!is_safe_name(text(0))) return refusal(text(0) + " is no safe name");
         if (!out.emplace(text(0), std::move(entry)).second) return refusal(text(0) + " comes twice");
     }
+
     const auto sums = out.extract(kSums);
     if (!sums || sums.mapped().text != sums_of(out)) return refusal("its files do not match SHA256SUMS");
     return out;
+}
+
+Result<void> save_archive(const std::string& path, const std::string& bytes) {
+    return replace_file(path, bytes, {.mode = 0600, .owner = {{::geteuid(), ::getegid()}}}, ReadBack::no);
 }
 
 }  // namespace lvs::backup

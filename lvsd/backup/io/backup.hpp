@@ -13,8 +13,8 @@
 // A restore checks all before it changes anything, and never unpacks: it writes only the files that the configuration
 // in the archive names.
 //
-// Files: collect.cpp (backup), restore.cpp, report.cpp (`lvsctl report`), archive.cpp (the bytes), staged_files.cpp (the
-// disk), main.cpp. The functions block. An error without a code is a sentence for the operator.
+// Files: collect.cpp (backup), restore.cpp, report.cpp (`lvsctl report`), archive.cpp (the bytes), main.cpp.
+// The functions block. An error without a code is a sentence for the operator.
 #pragma once
 
 #include <functional>
@@ -25,6 +25,7 @@
 #include <vector>
 
 #include "lvsd/config/config.hpp"
+#include "lvsd/runtime/file_transaction.hpp"
 
 namespace lvs::backup {
 
@@ -39,15 +40,13 @@ struct Entry {
 };
 using Entries = std::map<std::string, Entry>;  // by name in the archive, without a slash at either end
 
-[[nodiscard]] inline std::unexpected<Error> refusal(std::string sentence) {
-    return std::unexpected(Error{{}, std::move(sentence)});
-}
-
 // archive.cpp
 [[nodiscard]] std::string name_of_file(const std::string& path);  // "files/etc/lvsd/lvsd.toml"; `path` is absolute
 [[nodiscard]] Result<std::string> pack(Entries entries);          // adds the checksums
 // A process without privileges parses the bytes. A link, a device, an unsafe name or a wrong checksum is an error.
 [[nodiscard]] Result<Entries> unpack(const std::string& bytes);
+// Writes the archive for the caller alone, also in the folder of another user.
+[[nodiscard]] Result<void> save_archive(const std::string& path, const std::string& bytes);
 
 struct Request {
     std::string archive;
@@ -78,28 +77,5 @@ using Matching = std::function<std::vector<std::string>(const std::string& patte
 
 // restore.cpp
 [[nodiscard]] Result<Summary> restore(const Request& request);
-
-// staged_files.cpp
-// New files under hidden names beside their places. Without commit() it removes them, and the folders that it has made.
-class StagedFiles {
-public:
-    explicit StagedFiles(const Entries& folders) : models_(folders) {}  // for the modes and owners of new folders
-    StagedFiles(const StagedFiles&) = delete;
-    StagedFiles& operator=(const StagedFiles&) = delete;
-    ~StagedFiles();
-
-    [[nodiscard]] Result<void> make_folder(const std::string& path, unsigned mode = 0755);
-    // `path` is absolute. A secret does not become readable by everybody, whatever its mode.
-    [[nodiscard]] Result<void> add(const std::string& path, const Entry& entry, bool is_secret = false);
-    [[nodiscard]] Result<void> commit();  // in the order of add()
-    [[nodiscard]] const std::vector<std::string>& notes() const { return notes_; }
-
-private:
-    [[nodiscard]] unsigned set_owner(int fd, const std::string& path, const Entry& entry);  // returns the safe mode
-
-    const Entries& models_;
-    std::vector<std::pair<std::string, std::string>> files_;  // the hidden path, and the final one
-    std::vector<std::string> folders_, notes_;
-};
 
 }  // namespace lvs::backup

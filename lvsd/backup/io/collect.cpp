@@ -12,11 +12,10 @@
 #include "checkers/checkers.hpp"
 #include "lvsd/backup/io/backup.hpp"
 #include "lvsd/cluster/io/bundle_files.hpp"
-#include "lvsd/cluster/io/file_owner.hpp"
 #include "lvsd/cluster/io/store_files.hpp"
 #include "lvsd/director/handoff.hpp"
 #include "lvsd/director/tls/certificates.hpp"
-#include "lvsd/preflight/io/programs.hpp"
+#include "lvsd/preflight/configured_paths.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::backup {
@@ -36,31 +35,36 @@ void add_late_files(const model::Config& config, const Matching& matching, std::
         return paths;
     };
     add(config.cluster.key_file);
-    for (const auto& program : preflight::programs_in(config))
-        if (!is_packaged(program)) add(program);
+    for (const auto& program : preflight::configured_paths(config))
+        if (program.use == preflight::PathUse::run && !is_packaged(program.path)) add(program.path);
     for (const auto& service : config.services)
         for (const auto& pattern : service.certificates)
             for (const auto& path : add(pattern))
                 std::ranges::for_each(director::key_files_of(path), add);
 }
 
+// A path that lvsd refuses stays in the list, so that the backup fails with its reason.
 std::vector<std::string> plain_files_matching(const std::string& pattern) {
     auto out = config::files_matching(pattern);
-    std::erase_if(out, [](const std::string& path) { return !std::filesystem::is_regular_file(path); });
+    std::erase_if(out, [](const std::string& path) {
+        const auto resolved = resolve_path(path);
+        return resolved && !S_ISREG(resolved->about.st_mode);
+    });
     return out;
 }
 
 Entry entry_like(const std::string& path, std::string text, Summary& summary) {
-    auto about = cluster::permissions_of(path);
+    auto about = permissions_of(path);
     if (!about) return {std::move(text)};
     if (!about->acl.empty()) {
-        about->mode = cluster::without_group_rights(about->mode);
+        about->mode = without_group_rights(about->mode);
         summary.notes.push_back(path + " has an ACL, which the archive lacks. Set it again after a restore.");
     }
-    const auto* user = ::getpwuid(about->owner);
-    const auto* group = ::getgrgid(about->group);
-    return {std::move(text), about->mode, user != nullptr ? user->pw_name : std::to_string(about->owner),
-            group != nullptr ? group->gr_name : std::to_string(about->group), std::filesystem::is_directory(path)};
+    const auto* user = ::getpwuid(about->owner->user);
+    const auto* group = ::getgrgid(about->owner->group);
+    return {std::move(text), about->mode, user != nullptr ? user->pw_name : std::to_string(about->owner->user),
+            group != nullptr ? group->gr_name : std::to_string(about->owner->group),
+            std::filesystem::is_directory(path)};
 }
 
 // A running lvsd may remove a blob after we have read the index.
@@ -129,8 +133,9 @@ Result<void> add_files(const config::Loaded& loaded, Entries& out, Summary& summ
         return refusal(key + " is missing; make the backup on another director");
     for (const auto& path : paths) {
         const auto source = std::ranges::find(sources.files, path, &config::Sources::File::path);
-        const auto text = source != sources.files.end() ? Result<std::string>(source->text) : read_file(path);
-        if (!text) return std::unexpected(text.error());
+        const auto text =
+            source != sources.files.end() ? Result<std::string>(source->text) : read_path(path, kMaxArchive);
+        if (!text) return fail_to("cannot read " + path, text.error());
         out[name_of_file(path)] = entry_like(path, *text, summary);
         summary.files.push_back(path);
         auto folder = std::filesystem::path(path).lexically_normal().parent_path();
@@ -141,7 +146,7 @@ Result<void> add_files(const config::Loaded& loaded, Entries& out, Summary& summ
     for (const auto& [pattern, matches] : sources.patterns)
         std::ranges::copy(plain_files_matching(pattern), std::inserter(paths, paths.end()));
     for (const auto& path : paths) {
-        const auto text = read_file(path);
+        const auto text = read_path(path, config::kMaxFileSize);
         const auto archived = out.find(name_of_file(path));
         if (!text || (archived != out.end() && archived->second.text == *text)) continue;
         out["edited" + std::filesystem::path(path).lexically_normal().string()] = {*text};
@@ -174,9 +179,7 @@ Result<void> write_archive(const std::string& path, const Entries& entries) {
     if (std::filesystem::is_symlink(path)) return refusal(path + " is a symbolic link; name the file itself");
     if (!std::filesystem::is_directory(std::filesystem::path(path).parent_path()))
         return refusal(fmt::format("cannot write {}: its folder does not exist", path));
-    StagedFiles staged(entries);
-    if (auto added = staged.add(path, {*bytes}); !added) return added;
-    return staged.commit();
+    return save_archive(path, *bytes);
 }
 
 }  // namespace

@@ -20,7 +20,7 @@ lvs::Result<lvs::backup::Summary> run_action(const std::string& action, lvs::bac
         if (request.state_dir.empty()) request.state_dir = defaults.state_dir;
         return action == "report" ? lvs::backup::report(request) : lvs::backup::back_up(request);
     } catch (const std::exception& error) {  // std::filesystem throws
-        return lvs::backup::refusal(error.what());
+        return lvs::refusal(error.what());
     }
 }
 

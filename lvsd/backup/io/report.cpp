@@ -136,10 +136,7 @@ Result<Summary> report(const Request& request) {
         out.notes.emplace_back("Only root can read everything. Run this with sudo for a whole report.");
     const auto bytes = pack(entries);
     if (!bytes) return std::unexpected(bytes.error());
-    StagedFiles staged(entries);
-    auto done = staged.add(request.archive, {*bytes});
-    if (done) done = staged.commit();
-    if (!done) return std::unexpected(done.error());
+    if (const auto saved = save_archive(request.archive, *bytes); !saved) return std::unexpected(saved.error());
     return out;
 }
 

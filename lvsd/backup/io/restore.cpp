@@ -3,6 +3,8 @@
 // `lvsctl restore`.
 #include <fmt/format.h>
 #include <fnmatch.h>
+#include <grp.h>
+#include <pwd.h>
 #include <sys/file.h>
 
 #include <algorithm>
@@ -28,6 +30,7 @@ constexpr const char* kStillRunning = "lvsd or its warden is running; stop it fi
 struct Plan {
     std::string config{}, state_dir{};
     std::map<std::string, std::optional<Entry>> files{};  // by path; absent: it must go
+    Entries folders{};                                    // as the archive has them
     std::set<std::string> secrets{};
     Summary summary{};
     model::Config restored{};
@@ -107,7 +110,11 @@ Result<void> plan_files(const boost::json::value& manifest, Entries& rest, Plan&
 }
 
 Result<Plan> plan_of(Entries rest, const Request& request) {
+    Entries folders;
+    for (const auto& entry : rest)
+        if (entry.second.is_folder) folders.insert(entry);
     std::erase_if(rest, [](const auto& entry) { return entry.second.is_folder || entry.first.starts_with("edited/"); });
+
     const auto found = rest.extract("manifest.json");
     if (!found) return refusal("it has no manifest.json");
     const auto manifest = boost::json::parse(found.mapped().text);
@@ -115,6 +122,7 @@ Result<Plan> plan_of(Entries rest, const Request& request) {
     if (manifest.at("format").as_int64() != kFormat) return refusal("it needs lvsd " + text("version"));
     Plan out{.config = request.config.empty() ? text("config") : request.config,
              .state_dir = request.state_dir.empty() ? text("state_dir") : request.state_dir,
+             .folders = std::move(folders),
              .summary = {text("director"), manifest.at("taken_us").as_int64()}};
     if (!out.config.starts_with('/') || !out.state_dir.starts_with('/')) return refusal("its paths are not absolute");
     auto done = plan_files(manifest, rest, out);
@@ -185,10 +193,11 @@ Result<config::Texts> compare_with_disk(Plan& plan, const Request& request) {
     const bool has_nothing = is_blank(plan, request);
     config::Texts out;
     for (auto& [path, next] : std::exchange(plan.files, {})) {
-        if (std::filesystem::exists(path)) {
-            if (!std::filesystem::is_regular_file(path)) return refusal(path + " is no plain file; move it away");
-            const auto present = read_file(path);
-            if (!present) return std::unexpected(present.error());
+        const auto present = read_path(path, kMaxArchive);
+        if (!present && present.error().code != std::errc::no_such_file_or_directory)
+            return fail_to("cannot replace " + path, present.error());
+
+        if (present) {
             if (next && next->text == *present) continue;
             const bool is_own = path == plan.config || path.starts_with(plan.state_dir + "/cluster/") ||
                                 path == plan.state_dir + "/handoff";
@@ -197,25 +206,89 @@ Result<config::Texts> compare_with_disk(Plan& plan, const Request& request) {
                     fmt::format("the archive would replace or remove {}; to restore it anyway, add --force", path));
             out.emplace(path, *present);
         }
+
+        const auto place = resolve_path(path, next ? LastLink::follow : LastLink::stay);
+        const auto allowed = place ? place->check_folder_writable() : std::unexpected(place.error());
+        if (!allowed) return fail_to("cannot replace " + path, allowed.error());
         plan.files.emplace(path, std::move(next));
     }
     return out;
 }
 
-// The copies come first, then the mark that stops lvsd, then the files.
-Result<void> stage(Plan& plan, const config::Texts& former, const std::string& user, StagedFiles& staged) {
-    auto done = staged.make_folder(plan.state_dir + "/cluster", 0700);
-    const auto copies = fmt::format("{}/before-restore-{}", plan.state_dir, wall_clock_ns() / 1000);
-    if (done && !former.empty()) {
-        done = staged.make_folder(copies, 0700);
-        plan.summary.notes.push_back(fmt::format("The former files are in {}.", copies));
+// The caller takes the place of a user or a group that this machine lacks.
+Permissions permissions_on_this_machine(const std::string& path, const Entry& entry, Summary& summary) {
+    if (entry.user.empty()) return {.mode = entry.mode, .owner = {{::geteuid(), ::getegid()}}};
+
+    const auto* user = ::getpwnam(entry.user.c_str());
+    const auto* group = ::getgrnam(entry.group.c_str());
+    const auto user_id = user != nullptr ? std::optional<std::uint64_t>(user->pw_uid) : parse_number(entry.user);
+    const auto group_id = group != nullptr ? std::optional<std::uint64_t>(group->gr_gid) : parse_number(entry.group);
+    const Permissions::Owner owner{.user = static_cast<uid_t>(user_id.value_or(::geteuid())),
+                                   .group = static_cast<gid_t>(group_id.value_or(::getegid()))};
+    if (user_id && group_id) return {.mode = entry.mode, .owner = owner};
+
+    summary.notes.push_back(
+        fmt::format("{} cannot get its owner {}:{} on this machine.", path, entry.user, entry.group));
+    return {.mode = without_group_rights(entry.mode), .owner = owner};
+}
+
+// Makes a missing folder and those above it. They get their permissions from the archive, or else `mode` and 0755.
+Result<void> stage_folder(FileTransaction& transaction, const std::filesystem::path& folder, mode_t mode, Plan& plan) {
+    if (!folder.has_relative_path() || permissions_of(folder)) return {};
+    if (auto made = stage_folder(transaction, folder.parent_path(), 0755, plan); !made) return made;
+
+    const auto archived = plan.folders.find(name_of_file(folder));
+    if (archived == plan.folders.end()) return transaction.make_folders(folder, {.mode = mode});
+
+    auto permissions = permissions_on_this_machine(folder, archived->second, plan.summary);
+    permissions.mode &= 0775U;
+    if (auto made = transaction.make_folders(folder, permissions); !made) return made;
+
+    if (const auto made = permissions_of(folder); made && made->owner->user != permissions.owner->user)
+        plan.summary.notes.push_back(fmt::format("{} now belongs to the owner of the folder above it, and not to {}.",
+                                                 folder.string(), archived->second.user));
+    return {};
+}
+
+Result<void> stage_file(FileTransaction& transaction, const std::string& path, const Entry& entry, Plan& plan) {
+    const auto folder = std::filesystem::path(path).parent_path();
+    if (auto made = stage_folder(transaction, folder, 0755, plan); !made) return made;
+
+    // A secret that only its folder has protected must not become readable by everybody.
+    auto permissions = permissions_on_this_machine(path, entry, plan.summary);
+    if (plan.secrets.contains(path) && (permissions.mode & S_IROTH) != 0) {
+        const auto target = resolve_path(path);
+        if (!target || !config::is_restricted(target->location.parent_path())) permissions.mode &= 0700U;
     }
-    for (const auto& [path, text] : former)
-        if (done) done = staged.add(copies + std::filesystem::path(path).lexically_normal().string(), {text});
-    if (done) done = staged.add(cluster::restore_mark(plan.state_dir), {user});
-    for (const auto& [path, next] : plan.files)
-        if (done && next) done = staged.add(path, *next, plan.secrets.contains(path));
-    return done;
+    return transaction.write(path, entry.text, permissions);
+}
+
+Result<void> stage_copies(FileTransaction& transaction, const config::Texts& former, Plan& plan) {
+    if (former.empty()) return {};
+
+    const auto folder = fmt::format("{}/before-restore-{}", plan.state_dir, wall_clock_ns() / 1000);
+    if (auto made = transaction.make_folders(folder, {.mode = 0700}); !made) return made;
+    plan.summary.notes.push_back(fmt::format("The former files are in {}.", folder));
+
+    for (const auto& [path, text] : former) {
+        const auto copy = folder + std::filesystem::path(path).lexically_normal().string();
+        if (auto staged = stage_file(transaction, copy, {text}, plan); !staged) return staged;
+    }
+    return {};
+}
+
+// The copies come first, then the mark that stops lvsd, then the files.
+Result<void> stage(FileTransaction& transaction, const config::Texts& former, const std::string& user, Plan& plan) {
+    if (auto made = transaction.make_folders(plan.state_dir + "/cluster", {.mode = 0700}); !made) return made;
+    if (auto staged = stage_copies(transaction, former, plan); !staged) return staged;
+    if (auto staged = stage_file(transaction, cluster::restore_mark(plan.state_dir), {user}, plan); !staged)
+        return staged;
+
+    for (const auto& [path, next] : plan.files) {
+        auto staged = next ? stage_file(transaction, path, *next, plan) : transaction.remove(path);
+        if (!staged) return staged;
+    }
+    return {};
 }
 
 // Locks the state directory unless it is.
@@ -249,24 +322,25 @@ Result<Summary> dry_run(Plan plan, Request request) {
     return out;
 }
 
-Result<Summary> carry_out(Plan plan, const Entries& entries, const Request& request) {
-    StagedFiles staged(entries);
-    if (const auto made = staged.make_folder(plan.state_dir, 0750); !made) return std::unexpected(made.error());
+Result<Summary> carry_out(Plan plan, const Request& request) {
+    FileTransaction transaction;
+    if (const auto made = stage_folder(transaction, plan.state_dir, 0750, plan); !made)
+        return std::unexpected(made.error());
+
     const cluster::StateLockFile lock(plan.state_dir, cluster::StateLockFile::IfMissing::temporary);
     if (!lock.fd()) return fail_errno(errno, "run this as root; cannot open " + plan.state_dir);
     if (is_in_use(lock.fd(), request)) return refusal(kStillRunning);
+
     const auto former = compare_with_disk(plan, request);
     if (!former) return std::unexpected(former.error());
-    auto done = stage(plan, *former, request.user, staged);
-    if (done) done = staged.commit();
-    if (!done) return std::unexpected(done.error());
-    for (const auto& [path, next] : plan.files)
-        if (!next && std::filesystem::remove(path)) sync_directory_of(path);
+    if (const auto staged = stage(transaction, *former, request.user, plan); !staged)
+        return fail_in("nothing has changed", staged.error());
+    if (const auto done = transaction.commit(); !done) return std::unexpected(done.error());
+
     cluster::remove_journal(plan.state_dir);
     std::filesystem::remove(request.socket + ".handoff");  // the spare copy would win over the restored one
     std::filesystem::rename(cluster::restore_mark(plan.state_dir), cluster::restore_record(plan.state_dir));
     sync_directory_of(cluster::restore_mark(plan.state_dir));
-    std::ranges::copy(staged.notes(), std::back_inserter(plan.summary.notes));
     return plan.summary;
 }
 
@@ -279,21 +353,20 @@ Result<Summary> restore(const Request& request) {
     std::error_code error;
     if (std::filesystem::file_size(request.archive, error) > kMaxArchive)
         return unusable(error ? error.message() : "it is too large");
-    const auto bytes = read_file(request.archive);
+    const auto bytes = read_file(request.archive, kMaxArchive);
     if (!bytes) return std::unexpected(bytes.error());
-    Result<Entries> entries;
     Result<Plan> plan;
     try {
-        entries = unpack(*bytes);
+        auto entries = unpack(*bytes);
         if (!entries) return unusable(to_string(entries.error()));
-        plan = plan_of(*entries, request);
+        plan = plan_of(*std::move(entries), request);
     } catch (const std::exception&) {  // Boost.JSON throws
         return unusable("its manifest or a name in it is damaged");
     }
     if (!plan) return unusable(to_string(plan.error()));
     if (auto notice = cluster_notice(*plan, request); !notice.empty()) plan->summary.notes.push_back(std::move(notice));
     if (request.is_dry_run) return dry_run(*std::move(plan), request);
-    return carry_out(*std::move(plan), *entries, request);
+    return carry_out(*std::move(plan), request);
 }
 
 }  // namespace lvs::backup

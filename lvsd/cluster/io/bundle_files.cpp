@@ -5,11 +5,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <filesystem>
-#include <ranges>
 
-#include "lvsd/cluster/io/file_owner.hpp"
 #include "lvsd/cluster/store.hpp"
+#include "lvsd/runtime/file_transaction.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::cluster {
@@ -29,6 +29,7 @@ struct FileChange {
     std::string path;
     const Bundle::File* next = nullptr;  // null: the file must go
     std::optional<std::string> former;
+    std::optional<Error> read_error{};  // the file exists, so its text would be lost without a copy
     [[nodiscard]] bool is_among(std::span<const std::uint64_t> texts) const {
         return next != nullptr && std::ranges::count(texts, hash_of(next->text)) != 0;
     }
@@ -46,67 +47,40 @@ std::vector<FileChange> changes_of(const Bundle& bundle, const std::string& main
             wanted.emplace(std::move(path), nullptr);
     std::vector<FileChange> out;
     for (const auto& [path, file] : wanted) {
-        auto text = read_file(path);
-        if (file == nullptr || !text || *text != file->text)
-            out.push_back({path, file, text ? std::optional(*std::move(text)) : std::nullopt});
+        auto text = path == main ? read_file(path) : read_path(path);
+        if (file != nullptr && text == file->text) continue;
+
+        auto& change = out.emplace_back(FileChange{path, file, std::nullopt});
+        if (text)
+            change.former = *std::move(text);
+        else if (text.error().code != std::errc::no_such_file_or_directory)
+            change.read_error = text.error();
     }
     return out;
 }
 
-// The new texts in hidden files beside their places. No pattern of `include` matches those.
-class Staging {
-public:
-    Staging() = default;
-    Staging(const Staging&) = delete;
-    Staging& operator=(const Staging&) = delete;
-    ~Staging() {
-        for (const auto& [hidden, place] : files_)
-            ::unlink(hidden.c_str());
-        for (const auto& folder : std::views::reverse(folders_))
-            ::rmdir(folder.c_str());  // fails if it has got a file
-    }
+// A file keeps its permissions, and a new one gets those of `main`. A secret is only for the owner, unless it replaces a
+// restricted file.
+Permissions permissions_for(const FileChange& change, const std::string& main, bool is_secret) {
+    const Permissions private_file{.mode = 0600};
+    if (is_secret && !config::is_restricted(change.path)) return private_file;
+    if (const auto present = permissions_of(change.path)) return *present;
+    return change.next->is_private ? private_file : permissions_of(main).value_or(private_file);
+}
 
-    // A file keeps its permissions, and a symbolic link stays. A new file gets those of `main`. A secret is only
-    // for the owner, unless it replaces a restricted file.
-    Result<void> add(const FileChange& change, const std::string& main, bool is_secret = false) {
-        std::error_code ignored;
-        auto place = fs::weakly_canonical(change.path, ignored);
-        if (place.empty()) place = change.path;
-        make_folder(place.parent_path(), is_secret ? 0700 : 0755);
-        const auto hidden = place.parent_path() / ("." + place.filename().string() + ".lvsd");
-        files_.emplace_back(hidden, change.next != nullptr ? place : fs::path());
-        if (auto written = write_file_atomically(hidden, change.next != nullptr ? change.next->text : "", 0600);
-            !written)
-            return fail_errno(written.error().code.value(), "write " + change.path);
-        if (change.next == nullptr || (is_secret && !config::is_restricted(place))) return {};
-        auto model = permissions_of(place);
-        if (!model && !change.next->is_private) model = permissions_of(main);
-        if (model) copy_permissions(*model, hidden, change.next->text);
-        return {};
-    }
+// `restricted`: the hashes of the texts that are secret.
+Result<void> stage_change(FileTransaction& transaction, const FileChange& change, const std::string& main,
+                          std::span<const std::uint64_t> restricted) {
+    if (change.read_error) return fail_to("replace " + change.path, *change.read_error);
+    if (change.next == nullptr) return transaction.remove(change.path);
 
-    Result<void> commit() const {
-        for (const auto& [hidden, place] : files_) {
-            if (place.empty()) continue;
-            if (::rename(hidden.c_str(), place.c_str()) != 0) return fail_errno(errno, "replace " + place.string());
-            sync_directory_of(place);
-        }
-        return {};
-    }
+    const bool is_secret = change.is_among(restricted);
+    if (is_secret)
+        if (auto made = transaction.make_folders(folder_of(change.path), {.mode = 0700}); !made) return made;
 
-private:
-    void make_folder(const fs::path& path, mode_t mode) {
-        if (!path.has_relative_path() || ::access(path.c_str(), F_OK) == 0) return;
-        make_folder(path.parent_path(), mode);
-        if (::mkdir(path.c_str(), mode) != 0) return;
-        ::chmod(path.c_str(), mode);
-        sync_directory_of(path);
-        folders_.push_back(path);
-    }
-
-    std::vector<std::pair<fs::path, fs::path>> files_;
-    std::vector<fs::path> folders_;  // the new ones
-};
+    const auto read_back = change.path == main ? ReadBack::no : ReadBack::yes;
+    return transaction.write(change.path, change.next->text, permissions_for(change, main, is_secret), read_back);
+}
 
 Result<std::string> save_copy(const FileChange& change, const std::string& copies) {
     ::mkdir(copies.c_str(), 0700);
@@ -147,17 +121,6 @@ std::optional<Journal> read_journal(const std::string& main, const std::string& 
     return out;
 }
 
-// Moves the staged files into their places, and removes the others.
-Result<void> commit_changes(const Staging& staging, const std::vector<FileChange>& changes) {
-    if (auto done = staging.commit(); !done) return done;
-    for (const auto& change : changes) {
-        if (change.next != nullptr) continue;
-        if (::unlink(change.path.c_str()) != 0 && errno != ENOENT) return fail_errno(errno, "remove " + change.path);
-        sync_directory_of(change.path);
-    }
-    return {};
-}
-
 }  // namespace
 
 void remove_journal(const std::string& state_dir) {
@@ -190,11 +153,19 @@ std::vector<std::uint64_t> restricted_texts(const config::Sources& sources) {
 
 DiskChange compare_files(const Bundle& bundle, const std::string& main, std::span<const std::uint64_t> known) {
     DiskChange out;
-    Staging trial;
-    for (const auto& change : changes_of(bundle, main)) {
+    FileTransaction trial;
+    for (auto& change : changes_of(bundle, main)) {
         out.differs = true;
         if (change.loses_edit(known)) out.edited.push_back(change.path);
-        if (const auto added = trial.add(change, main); !added) out.error = to_string(added.error());
+
+        // The trial does not know which texts are secret, so it writes blanks.
+        Bundle::File blank;
+        if (change.next != nullptr) {
+            blank = *change.next;
+            std::ranges::fill(blank.text, ' ');
+            change.next = &blank;
+        }
+        if (const auto added = stage_change(trial, change, main, {}); !added) out.error = to_string(added.error());
     }
     return out;
 }
@@ -204,9 +175,9 @@ Result<std::vector<std::string>> install_files(const Bundle& bundle, const std::
                                                std::span<const std::uint64_t> restricted) {
     const auto changes = changes_of(bundle, main);
     std::vector<std::string> notes;
-    Staging staging;
+    FileTransaction transaction;
     for (const auto& change : changes) {
-        if (auto added = staging.add(change, main, change.is_among(restricted)); !added)
+        if (auto added = stage_change(transaction, change, main, restricted); !added)
             return std::unexpected(added.error());
         if (!change.loses_edit(known)) continue;
         auto note = save_copy(change, state_dir + "/replaced");
@@ -214,7 +185,7 @@ Result<std::vector<std::string>> install_files(const Bundle& bundle, const std::
         notes.push_back(*std::move(note));
     }
     if (changes.size() > 1) write_journal({main, bundle, {restricted.begin(), restricted.end()}}, changes, state_dir);
-    if (auto done = commit_changes(staging, changes); !done) return std::unexpected(done.error());
+    if (auto done = transaction.commit(); !done) return std::unexpected(done.error());
     remove_journal(state_dir);
     return notes;
 }
@@ -227,10 +198,10 @@ std::optional<config::Texts> unfinished_texts(const std::string& main, const std
 Result<void> finish_install(const std::string& main, const std::string& state_dir) {
     if (const auto journal = read_journal(main, state_dir)) {
         const auto changes = changes_of(journal->bundle, main);
-        Staging staging;
+        FileTransaction transaction;
         for (const auto& change : changes)
-            if (auto added = staging.add(change, main, change.is_among(journal->restricted)); !added) return added;
-        if (auto done = commit_changes(staging, changes); !done) return done;
+            if (auto added = stage_change(transaction, change, main, journal->restricted); !added) return added;
+        if (auto done = transaction.commit(); !done) return done;
     }
     remove_journal(state_dir);
     return {};

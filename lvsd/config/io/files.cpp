@@ -5,62 +5,49 @@
 #include <fcntl.h>
 #include <fmt/core.h>
 #include <fnmatch.h>
-#include <glob.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <filesystem>
-#include <fstream>
 #include <system_error>
 
 #include "lvsd/config/value.hpp"
+#include "lvsd/runtime/resolved_path.hpp"
+#include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::config {
 
 namespace {
 
-// Regular files only: reading a pipe or a device could block.
-Result<std::string> read_regular(int file) {
-    struct stat about {};
-    if (fstat(file, &about) != 0) return fail_errno(errno, "");
-    if (!S_ISREG(about.st_mode)) return fail(std::errc::invalid_argument, "it is not a regular file");
-    std::string text;
-    std::array<char, 4096> chunk{};
-    for (ssize_t size = 0; (size = ::read(file, chunk.data(), chunk.size())) != 0;) {
-        if (size < 0) return fail_errno(errno, "");
-        text.append(chunk.data(), static_cast<std::size_t>(size));
-        if (text.size() > kMaxFileSize)
-            return fail(std::errc::file_too_large, fmt::format("it has more than {} bytes", kMaxFileSize));
-    }
+// The parser shows the context of an error as its whole reason.
+Result<std::string> with_reason(Result<std::string> text) {
+    if (!text) text.error().context = reason_of(text.error());
     return text;
+}
+
+Result<std::string> read_again(const Sources::File& file) {
+    if (file.is_named) return read_named_file(file.path);
+    return file.name.empty() ? read_main_file(file.path) : read_included_file(file.path);
 }
 
 }  // namespace
 
-Result<std::string> read_text(const std::string& path) {
-    errno = 0;
-    std::ifstream in(path, std::ios::binary);
-    if (!in) return fail_errno(errno, "");
-    std::string text;
-    std::array<char, 65536> chunk{};
-    do {
-        in.read(chunk.data(), chunk.size());
-        text.append(chunk.data(), static_cast<std::size_t>(in.gcount()));
-    } while (in && text.size() <= kMaxFileSize);
-    if (in.bad()) return fail_errno(errno != 0 ? errno : EIO, "");
-    return text;
+Result<std::string> read_main_file(const std::string& path) {
+    const Fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    return with_reason(file ? read_up_to(file, kMaxFileSize + 1) : fail_errno(errno, ""));
+}
+
+Result<std::string> read_included_file(const std::string& path) {
+    const auto file = open_path(path, O_RDONLY);
+    return with_reason(file ? read_up_to(*file, kMaxFileSize + 1) : std::unexpected(file.error()));
+}
+
+Result<std::string> read_named_file(const std::string& path) {
+    return with_reason(read_path(path, kMaxFileSize));
 }
 
 std::vector<std::string> files_matching(const std::string& pattern) {
-    glob_t found{};
-    std::vector<std::string> out;
-    if (::glob(pattern.c_str(), 0, nullptr, &found) == 0)  // sorted
-        out.assign(found.gl_pathv, found.gl_pathv + found.gl_pathc);
-    ::globfree(&found);
-    return out;
+    return paths_matching(pattern);
 }
 
 std::vector<std::string> texts_matching(const std::string& pattern, const Texts& texts) {
@@ -86,17 +73,9 @@ bool is_current(const Sources& sources) {
     for (const auto& [pattern, found] : sources.patterns)
         if (files_matching(pattern) != found) return false;
     return std::ranges::all_of(sources.files, [](const Sources::File& file) {
-        const auto text = read_text(file.path);
+        const auto text = read_again(file);
         return text && *text == file.text;
     });
-}
-
-Result<std::string> read_named_file(const std::string& path) {
-    const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-    if (file < 0) return fail_errno(errno, "");
-    auto text = read_regular(file);
-    close(file);
-    return text;
 }
 
 Result<NamedFiles::Text> NamedFiles::load(const std::string& path) {

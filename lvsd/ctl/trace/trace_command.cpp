@@ -14,13 +14,14 @@
 #include "lvsd/ctl/outcome.hpp"
 #include "lvsd/ctl/trace/packets.hpp"
 #include "lvsd/ctl/trace/trace.hpp"
+#include "lvsd/runtime/resolved_path.hpp"
 
 namespace lvs::ctl {
 namespace {
 
 std::optional<std::string> read_network_file(const std::string& path) {
-    std::ifstream file(path);
-    return file ? std::optional(std::string{std::istreambuf_iterator<char>(file), {}}) : std::nullopt;
+    const auto text = read_path(path);
+    return text ? std::optional(*text) : std::nullopt;
 }
 
 class TraceCommand : public Command {

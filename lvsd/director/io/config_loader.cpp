@@ -10,9 +10,9 @@
 
 #include "lvsd/cluster/io/bundle_files.hpp"
 #include "lvsd/director/io/drivers/certificates.hpp"
+#include "lvsd/director/io/path_faults.hpp"
 #include "lvsd/director/io/run.hpp"
 #include "lvsd/preflight/io/host_facts.hpp"
-#include "lvsd/proxy/io/files.hpp"
 #include "lvsd/proxy/io/manager.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
@@ -65,9 +65,8 @@ config::Loaded load_draft(const model::DraftFiles& draft, const std::string& mai
     for (const auto& pattern : config::included_patterns(draft.front().text)) {
         if (!is_piped && !pattern.starts_with('/')) continue;
         for (const auto& included : config::files_matching(pattern.starts_with('/') ? pattern : folder + pattern)) {
-            const auto text = config::read_text(included);
-            if (!text)
-                return {{}, {config::public_error(included, "cannot be read: " + text.error().code.message())}, {}, {}};
+            const auto text = config::read_included_file(included);
+            if (!text) return {{}, {config::public_error(included, "cannot be read: " + text.error().context)}, {}, {}};
             texts.emplace(included, *text);
         }
     }
@@ -99,7 +98,12 @@ ConfigLoaded read_all(const ReadConfig& request, const Places& places, const Fil
     if (!loaded.config) return ConfigLoaded{std::move(loaded)};
     if (const auto error = bundle ? std::nullopt : files_left_behind(loaded.sources, places.config))
         return {{.config = {}, .diagnostics = {*error}, .warnings = {}, .sources = {}}};
+
+    auto path_faults = refused_paths(loaded, places.config, places.state_dir);
+    std::ranges::move(unwritable_logs(*loaded.config), std::back_inserter(path_faults));
+
     auto out = read_named_files(std::move(loaded), places, before);
+    out.path_faults = std::move(path_faults);
     if (bundle) out.files.bundle = request.files;
     if (!request.draft.empty()) out.files.changed_ns = wall_clock_ns();
     for (const auto& file : request.draft)
@@ -108,9 +112,6 @@ ConfigLoaded read_all(const ReadConfig& request, const Places& places, const Fil
         if (service.runs_on(model::Planes::proxy))
             std::ranges::copy_if(addresses_of(service), std::inserter(out.occupied, out.occupied.end()),
                                  proxy::is_occupied);
-    for (const auto& service : out.loaded.config->services)
-        if (const auto& log = service.proxy.access_log_file; !log.empty() && service.runs_on(model::Planes::proxy))
-            if (const auto usable = proxy::check_log(log); !usable) out.unwritable.emplace(log, usable.error());
     out.has_ipvs = ::access("/proc/net/ip_vs", F_OK) == 0;
     return out;
 }

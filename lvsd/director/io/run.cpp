@@ -16,6 +16,7 @@
 #include "lvsd/director/io/drivers/certificates.hpp"
 #include "lvsd/director/io/drivers/cluster_files.hpp"
 #include "lvsd/director/io/main_loop.hpp"
+#include "lvsd/director/io/path_faults.hpp"
 #include "lvsd/preflight/io/host_facts.hpp"
 #include "lvsd/preflight/io/ipsec.hpp"
 #include "lvsd/preflight/io/network.hpp"
@@ -143,6 +144,8 @@ PreflightReport run_preflight(const config::Loaded& loaded, const Options& optio
         out.warnings.push_back({path, 0, 0, *warning});
     for (auto& warning : preflight::host_warnings(*loaded.config, facts, path))
         out.warnings.push_back(std::move(warning));
+    for (const auto& fault : refused_paths(loaded, path, options.state_dir))
+        out.obstacles.push_back({path, 0, 0, fault.sentence});
     const auto ways = preflight::ways_of(*loaded.config);
     for (const auto& [service, obstacle] :
          find_obstacles(ways, facts.ruleset, preflight::read_network(), preflight::Search::all)) {

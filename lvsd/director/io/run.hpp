@@ -38,7 +38,7 @@ struct Options {
 // The things outside of the configuration that keep it from working, such as programs that cannot run. For
 // `lvsd --check` only: it reads the file system, the user database and the firewall. `loaded` has a configuration.
 struct PreflightReport {
-    std::vector<config::Diagnostic> obstacles;  // no client of a service would be served
+    std::vector<config::Diagnostic> obstacles;  // no client of a service would be served, or lvsd refuses a path
     std::vector<config::Diagnostic> warnings;
     std::vector<std::string> hints;
 };

@@ -19,14 +19,16 @@ constexpr Duration kTrialStart = std::chrono::seconds(3);     // for the checker
 constexpr Duration kLongestTrial = std::chrono::seconds(10);  // with the lookups, less than callers of D-Bus wait
 static_assert(kLongestTrial == std::chrono::seconds(10), "NewTrackers::faults() names this limit");
 
-// A log that is broken already has its alert, and must not stop other changes.
-void add_unwritable_logs(std::vector<engine::PlanFault>& out, const ConfigLoaded& candidate,
-                         const model::Config& before) {
-    const auto log_of = [](const model::VirtualService& service) { return service.proxy.access_log_file; };
-    for (const auto& [path, error] : candidate.unwritable)
-        if (std::ranges::count(before.services, path, log_of) == 0)
-            out.push_back({"`access_log_file` would get no lines, because lvsd cannot " + to_string(error) +
-                           " (under systemd, use /var/log/lvsd)"});
+// A path that is broken already has its alert, and must not stop other changes.
+void add_path_faults(std::vector<engine::PlanFault>& faults, const ConfigLoaded& candidate,
+                     const model::Config& before) {
+    if (candidate.path_faults.empty()) return;
+
+    const auto in_use = preflight::configured_paths(before);
+    for (const auto& fault : candidate.path_faults) {
+        const auto is_same = [&fault](const auto& path) { return path.is_same_use(fault.path); };
+        if (std::ranges::none_of(in_use, is_same)) faults.push_back({fault.sentence});
+    }
 }
 
 // Leaves out the checks that a dry run may not try. The plan already names their services; this adds the reason.
@@ -147,7 +149,7 @@ void Planner::make_plan(Time now, Reload& reload, const Observed& observed, std:
                             .reader = reload.reader,
                             .is_rollback = reload.purpose == Reload::Purpose::rollback,
                             .faults = reload.trackers.faults()};
-    if (reload.reader == Audience::admins) add_unwritable_logs(facts.faults, *reload.candidate, engine_.config());
+    if (reload.reader == Audience::admins) add_path_faults(facts.faults, *reload.candidate, engine_.config());
     if (!reload.knows_certificates()) facts.uncertified.clear();
     auto addresses = config_.names().known_for(reload.next(config_));
     for (const auto& [key, answer] : reload.answers) {

@@ -19,6 +19,7 @@
 #include "lvsd/proxy/io/certificate.hpp"
 #include "lvsd/proxy/io/server_tls.hpp"
 #include "lvsd/runtime/read_script.hpp"
+#include "lvsd/runtime/resolved_path.hpp"
 
 namespace lvs::import_from {
 namespace {
@@ -55,15 +56,6 @@ std::vector<SourceFile> read_matching(const std::string& pattern) {
     return out;
 }
 
-bool is_writable_by_others(const std::filesystem::path& path) {
-    struct stat info {};
-    if (::stat(path.c_str(), &info) != 0) return false;
-    const bool is_open = (info.st_mode & S_IWOTH) != 0 || ((info.st_mode & S_IWGRP) != 0 && info.st_gid != 0);
-    const bool is_sticky = S_ISDIR(info.st_mode) && (info.st_mode & S_ISVTX) != 0;
-    return info.st_uid != 0 || (is_open && !is_sticky) ||
-           (path.has_relative_path() && is_writable_by_others(path.parent_path()));
-}
-
 ProgramState program_state(const std::string& program) {
     const bool is_name = program.find('/') == std::string::npos;
     for (const char* folder : {"/usr/local/sbin/", "/usr/local/bin/", "/usr/sbin/", "/usr/bin/", "/sbin/", "/bin/"}) {
@@ -71,7 +63,7 @@ ProgramState program_state(const std::string& program) {
         struct stat info {};
         if (path.starts_with('/') && ::stat(path.c_str(), &info) == 0 && S_ISREG(info.st_mode) &&
             (info.st_mode & 0111U) != 0)
-            return is_writable_by_others(path) ? ProgramState::writable : ProgramState::usable;
+            return check_root_may_run({path}) ? ProgramState::usable : ProgramState::writable;
     }
     return ProgramState::missing;
 }

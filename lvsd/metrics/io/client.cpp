@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/metrics/io/client.hpp"
 
-#include <unistd.h>
-
 #include <utility>
 
 #include "lvsd/metrics/io/listen_socket.hpp"
@@ -61,7 +59,7 @@ void Client::stop() {
     losses_ = 0;
 
     const auto* path = std::get_if<std::string>(&settings_.listen);
-    if (listener_ && path) ::unlink(path->c_str());
+    if (listener_ && path) remove_socket(*path);
     listener_.reset();
     listen_error_.clear();
 }

@@ -14,4 +14,7 @@ namespace lvs::metrics {
 // Replaces a stale socket file. Any other file at `path` is an error.
 [[nodiscard]] Result<Fd> listen_on(const std::string& path);
 
+// Removes the file of such a socket, and nothing else.
+void remove_socket(const std::string& path);
+
 }  // namespace lvs::metrics

@@ -10,13 +10,13 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
-#include <set>
+#include <map>
 
 #include "lvsd/base/script.hpp"
 #include "lvsd/base/text.hpp"
+#include "lvsd/preflight/configured_paths.hpp"
 #include "lvsd/runtime/processes.hpp"
 #include "lvsd/runtime/read_script.hpp"
-#include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::preflight {
 namespace {
@@ -69,10 +69,7 @@ std::string problem_with(const std::string& program, const User& user) {
 
 // The text of the program if it is a script, otherwise its command line.
 std::string text_of(const std::vector<std::string>& argv) {
-    constexpr std::uintmax_t kMax = 65536;
-    std::error_code error;
-    if (std::filesystem::file_size(argv.front(), error) <= kMax && !error)
-        if (const auto text = read_file(argv.front()); text && text->starts_with("#!")) return *text;
+    if (const auto text = read_script(argv.front()); text && text->starts_with("#!")) return *text;
     return fmt::format("{}", fmt::join(argv, " "));
 }
 
@@ -81,8 +78,6 @@ public:
     explicit ProgramCheck(std::string path) : path_(std::move(path)) {}
 
     void check(const std::string& where, const std::vector<std::string>& argv, const User& user) {
-        if (argv.empty() || argv.front().empty()) return;
-        programs_.insert(argv.front());
         if (const auto failure = problem_with(argv.front(), user); !failure.empty())
             return out_.push_back({path_, 0, 0, fmt::format("{}: {}", where, failure)});
         for (const auto& program : wrapped_programs(argv))
@@ -98,13 +93,8 @@ public:
                             fmt::format("[tracker.{}]: access to the processes of other users is denied; mount /proc "
                                         "with `hidepid=invisible` or without `hidepid`",
                                         tracker.name)});
-        if (const auto* command = param<std::vector<std::string>>(tracker.check.params, "command")) {
-            const auto* own = param<std::string>(tracker.check.params, "user");
-            check(fmt::format("[tracker.{}]: check", tracker.name), *command, own == nullptr ? user : find_user(*own));
-        }
         if (tracker.kind != model::TrackerKind::script || tracker.script.empty()) return;
         const auto where = fmt::format("[tracker.{}]", tracker.name);
-        check(where, tracker.script, user);
         const auto process = user.id == 0 ? std::nullopt : signalled_process(text_of(tracker.script));
         if (!process) return;
         out_.push_back({path_, 0, 0,
@@ -115,42 +105,11 @@ public:
     }
 
     [[nodiscard]] std::vector<config::Diagnostic> take() { return std::move(out_); }
-    [[nodiscard]] const std::set<std::string>& programs() const { return programs_; }
 
 private:
-    std::set<std::string> programs_;
     std::string path_;
     std::vector<config::Diagnostic> out_;
 };
-
-ProgramCheck check_programs(const model::Config& config, const std::string& path) {
-    ProgramCheck programs(path);
-    const auto checker = find_user(config.global.checker_user);
-    const auto notified = find_user(config.notify.user);
-    for (const auto& tracker : config.trackers)
-        programs.check_tracker(tracker, tracker.user.empty() ? checker : find_user(tracker.user));
-    programs.check("[acme]: `dns_hook`", config.acme.dns_hook, find_user("lvsd-acme"));
-    programs.check("[notify]", config.notify.command, notified);
-    for (const auto& router : config.routers)
-        programs.check(fmt::format("[virtual_router.{}]: `notify`", router.name), router.notify, notified);
-    for (const auto& router : config.routers)
-        programs.check(fmt::format("[virtual_router.{}]: `claim`", router.name), router.claim, notified);
-    std::set<model::Check> seen;  // thousands of servers can share one
-    for (const auto& service : config.services) {
-        const auto where = [&service](const char* key) {
-            return fmt::format("[virtual_service.{}]: {}", service.name, key);
-        };
-        if (!service.notify.empty()) programs.check(where("`notify`"), service.notify, notified);
-        for (const auto& server : service.servers)
-            for (const auto& check : server.checks) {
-                const auto* command = param<std::vector<std::string>>(check.params, "command");
-                if (command == nullptr || !seen.insert(check).second) continue;
-                const auto* user = param<std::string>(check.params, "user");
-                programs.check(where("check"), *command, user == nullptr ? checker : find_user(*user));
-            }
-    }
-    return programs;
-}
 
 }  // namespace
 
@@ -174,11 +133,18 @@ std::optional<std::string> signalled_process(std::string_view command) {
 }
 
 std::vector<config::Diagnostic> program_warnings(const model::Config& config, const std::string& path) {
-    return check_programs(config, path).take();
-}
+    std::map<std::string, User> users;  // a name service can be slow
+    const auto user_named = [&users](const std::string& name) -> const User& {
+        if (!users.contains(name)) users.emplace(name, find_user(name));
+        return users.at(name);
+    };
 
-std::set<std::string> programs_in(const model::Config& config) {
-    return check_programs(config, "").programs();
+    ProgramCheck programs(path);
+    for (const auto& program : configured_paths(config))
+        if (program.use == PathUse::run) programs.check(program.where, program.argv, user_named(program.user));
+    for (const auto& tracker : config.trackers)
+        programs.check_tracker(tracker, user_named(tracker.user.empty() ? config.global.checker_user : tracker.user));
+    return programs.take();
 }
 
 }  // namespace lvs::preflight

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,7 +14,6 @@ namespace lvs::preflight {
 
 // The warnings, with `path` as their file.
 [[nodiscard]] std::vector<config::Diagnostic> program_warnings(const model::Config& config, const std::string& path);
-[[nodiscard]] std::set<std::string> programs_in(const model::Config& config);  // their paths
 
 // Returns the name of the process to which a command sends signal 0: "haproxy" for "killall -0 haproxy". Returns an
 // empty string if the command gives no name (`kill -0 PID`), and nothing if it sends no signal 0.

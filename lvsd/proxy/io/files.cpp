@@ -8,72 +8,83 @@
 
 #include <cerrno>
 
+#include "lvsd/runtime/resolved_path.hpp"
+#include "lvsd/runtime/runtime.hpp"
+
 namespace lvs::proxy {
 namespace {
 
-constexpr int kCareful = O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC;
+// Returns the text of a small file that everybody may read.
+std::optional<std::string> read_public_file(const std::string& path) {
+    constexpr std::size_t kMaxBytes = 4096;
 
-// openat2() could do this, but RestrictSUIDSGID of the systemd unit forbids it.
-Result<Fd> open_without_links(const std::string& path, int flags) {
-    Fd at(::open("/", O_PATH | O_CLOEXEC));
-    for (std::size_t from = 1, end = 0; end != path.npos; from = end + 1) {
-        end = path.find('/', from);
-        const auto name = path.substr(from, end - from);
-        Fd next(::openat(at.get(), name.empty() ? "." : name.c_str(),
-                         kCareful | (end == path.npos ? flags : O_PATH | O_DIRECTORY), 0640));
-        if (const int error = errno; !next) return fail_errno(error, "open " + path + " without following links");
-        at = std::move(next);
-    }
-    return at;
+    // A link could publish any file that local users may read.
+    const auto entry = resolve_path(path, LastLink::stay);
+    if (!entry || !S_ISREG(entry->about.st_mode) || (entry->about.st_mode & S_IROTH) == 0) return std::nullopt;
+
+    const auto file = entry->open(O_RDONLY | O_NONBLOCK);
+    if (!file) return std::nullopt;
+    auto text = beginning_of(*file, kMaxBytes);
+    return std::ssize(text) == entry->about.st_size ? std::optional(std::move(text)) : std::nullopt;
+}
+
+Result<ResolvedPath> resolve_log(const std::string& path) {
+    auto log = resolve_path(path);
+    if (!log) return fail_to("write to " + path, log.error());
+    if (log->file && !S_ISREG(log->about.st_mode))
+        return fail(std::errc::invalid_argument, "log to " + path + ", which is no regular file");
+    return log;
 }
 
 }  // namespace
 
 Result<void> read_folder(const std::string& folder, wire::Files& out) {
     constexpr std::size_t kMaxFiles = 256;
-    const auto opened = open_without_links(folder, O_RDONLY | O_DIRECTORY);
+
+    const auto opened = open_path(folder, O_RDONLY | O_DIRECTORY);
     if (!opened && opened.error().code == std::errc::no_such_file_or_directory) return {};
-    if (!opened) return std::unexpected(opened.error());
+    if (!opened) return fail_to("read " + folder, opened.error());
+
     DIR* list = ::fdopendir(::fcntl(opened->get(), F_DUPFD_CLOEXEC, 0));
     if (list == nullptr) return fail_errno(errno, "read " + folder);
-    std::array<char, 4096> text{};
     std::size_t seen = 0;
-    for (const dirent* entry = nullptr; (entry = ::readdir(list)) != nullptr;) {
+    while (const auto* entry = ::readdir(list)) {
         if (entry->d_name[0] == '.') continue;
-        if (++seen > kMaxFiles) break;
-        const Fd file(::openat(opened->get(), entry->d_name, O_RDONLY | kCareful));
-        struct stat about {};
-        if (::fstat(file.get(), &about) != 0 || !S_ISREG(about.st_mode) || (about.st_mode & S_IROTH) == 0) continue;
-        if (::read(file.get(), text.data(), text.size()) == about.st_size)
-            out.texts.emplace_back(folder + entry->d_name,
-                                   std::string(text.data(), static_cast<std::size_t>(about.st_size)));
+        ++seen;
+        if (seen > kMaxFiles) break;
+
+        const auto path = folder + entry->d_name;
+        if (auto text = read_public_file(path)) out.texts.emplace_back(path, *std::move(text));
     }
     ::closedir(list);
+
     if (seen > kMaxFiles) return fail(std::errc::value_too_large, "serve more than 256 files of " + folder);
     return {};
 }
 
 Result<LogFile> open_log(const std::string& path) {
-    auto file = open_without_links(path, O_WRONLY | O_APPEND | O_CREAT);
-    if (!file) return std::unexpected(file.error());
+    const auto log = resolve_log(path);
+    if (!log) return std::unexpected(log.error());
+
+    auto file = log->open(O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK, 0640);
+    if (!file) return fail_to("write to " + path, file.error());
+
     struct stat about {};
-    if (::fstat(file->get(), &about) != 0 || !S_ISREG(about.st_mode))
-        return fail(std::errc::invalid_argument, "log to " + path + ", which is no regular file");
+    if (::fstat(file->get(), &about) != 0) return fail_errno(errno, "write to " + path);
     return LogFile{*std::move(file), about.st_ino};
 }
 
 Result<void> check_log(const std::string& path) {
-    auto place = path;
-    auto found = open_without_links(place, O_PATH);
-    if (!found && found.error().code == std::errc::no_such_file_or_directory) {
-        place.erase(place.rfind('/') + 1);
-        found = open_without_links(place, O_PATH);
-    } else if (struct stat about{}; found && (::fstat(found->get(), &about) != 0 || !S_ISREG(about.st_mode))) {
-        return fail(std::errc::invalid_argument, "log to " + path + ", which is no regular file");
+    const auto log = resolve_log(path);
+    if (!log) return std::unexpected(log.error());
+
+    if (log->file || log->lacks_folder) {
+        const auto file = log->open(O_WRONLY | O_APPEND | O_NONBLOCK);
+        return file ? Result<void>() : fail_to("write to " + path, file.error());
     }
-    if (!found) return std::unexpected(found.error());
-    if (::faccessat(AT_FDCWD, place.c_str(), W_OK, AT_EACCESS) != 0) return fail_errno(errno, "write to " + place);
-    return {};
+
+    const auto allowed = log->check_folder_writable();
+    return allowed ? allowed : fail_to("write to " + path, allowed.error());
 }
 
 }  // namespace lvs::proxy

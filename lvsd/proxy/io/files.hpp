@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The files that lvsd opens for lvsd-proxy. These functions can block on the disk. They follow no symbolic link, because
-// lvsd runs as root and other users may own these folders.
+// The files that lvsd opens for lvsd-proxy, by the rule of lvsd/runtime/resolved_path.hpp. These functions can block on the disk.
 #pragma once
 
 #include "lvsd/proxy/wire.hpp"

@@ -8,10 +8,10 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <string>
 #include <utility>
 
 #include "lvsd/runtime/fd_link.hpp"
+#include "lvsd/runtime/resolved_path.hpp"
 
 namespace lvs::proxy {
 namespace {
@@ -60,8 +60,7 @@ Result<MemoryFiles> MemoryFiles::map(Fd control, Fd counters) {
     files.memory_ = map_memory(control.get(), counters.get(), PROT_READ | PROT_WRITE);
     if (!files.memory_) return fail_errno(errno, "map shared memory");
 
-    const auto path = "/proc/self/fd/" + std::to_string(control.get());
-    files.read_only_control_ = Fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    files.read_only_control_ = Fd(::open(proc_path(control).c_str(), O_RDONLY | O_CLOEXEC));
     if (!files.read_only_control_) return fail_errno(errno, "open shared memory through /proc");
 
     files.control_ = std::move(control);

@@ -10,6 +10,7 @@
 
 #include "lvsd/runner/io/jobs.hpp"
 #include "lvsd/runtime/read_lease.hpp"
+#include "lvsd/runtime/resolved_path.hpp"
 
 namespace lvs::runner {
 
@@ -48,9 +49,13 @@ WatchedFile read_text(const Fd& fd) {
 }  // namespace
 
 std::optional<WatchedFile> read_small_file(const std::string& path) {
-    const Fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY));
+    const auto opened = open_path(path, O_RDONLY | O_NONBLOCK);
+    if (!opened)
+        return WatchedFile{.error = is_refusal(opened.error()) ? EACCES : opened.error().code.value(), .text = ""};
+
+    const Fd& fd = *opened;
     struct stat info {};
-    if (!fd || fstat(fd.get(), &info) != 0) return WatchedFile{.error = errno, .text = ""};
+    if (fstat(fd.get(), &info) != 0) return WatchedFile{.error = errno, .text = ""};
     if (!S_ISREG(info.st_mode)) return WatchedFile{.error = EINVAL, .text = ""};
     if (auto file = read_text(fd); file.error != 0 || file.text.contains('\n')) return file;
     const ReadLease lease(fd.get());
@@ -131,10 +136,12 @@ void Files::on_readable() {
 }
 
 // Compares only inode numbers, not the content: a process may be writing the file, and inotify reports when it closes
-// it.
+// it. No event says that a folder above the file has new permissions.
 void Files::rescan() {
-    for (auto& [id, entry] : entries_)
-        if (entry.folder_watch < 0 || entry.number != number_of(entry.path)) refresh(id, entry);
+    for (auto& [id, entry] : entries_) {
+        const bool was_denied = entry.told && entry.told->error == EACCES;
+        if (was_denied || entry.folder_watch < 0 || entry.number != number_of(entry.path)) refresh(id, entry);
+    }
 }
 
 // inotify reports a close a moment before the kernel stops counting that writer, so no event may follow.

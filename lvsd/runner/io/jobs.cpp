@@ -19,6 +19,8 @@
 #include "lvsd/runner/io/outside.hpp"
 #include "lvsd/runtime/clock.hpp"
 #include "lvsd/runtime/exec_words.hpp"
+#include "lvsd/runtime/resolved_path.hpp"
+#include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::runner {
 
@@ -57,8 +59,9 @@ struct ChildFiles {
     int input;
     int output;
     int errors;
-    int exec_error;  // the child writes its errno here if it cannot exec
+    int exec_error;  // the child writes its errno here if it cannot exec, or kRefused
 };
+constexpr int kRefused = 0;
 
 // The first of these names that exists; otherwise null and errno.
 const passwd* find_user(const std::string& names) {
@@ -108,16 +111,28 @@ void set_environment(const Command& command) {
         set_variable(word);
 }
 
-[[noreturn]] void be_child(const Command& command, const ChildFiles& files, pid_t runner) {
-    setsid();
-    if (prepare(command, files, runner)) {
-        set_environment(command);
-        const auto argv = exec_words(command.argv);
-        execve(argv[0], argv.data(), environ);
-    }
-    const int error = errno;
+[[noreturn]] void give_up(const ChildFiles& files, int error) {
     static_cast<void>(!write(files.exec_error, &error, sizeof error));
     _exit(127);
+}
+
+[[noreturn]] void be_child(const Command& command, const ChildFiles& files, pid_t runner) {
+    setsid();
+    if (!prepare(command, files, runner)) give_up(files, errno);
+
+    // If only root can change these paths, they are still the same when the kernel walks them again.
+    if (geteuid() == 0 && !command.user.empty()) {
+        const auto allowed = check_root_may_run(command.argv);
+        if (!allowed) {
+            static_cast<void>(write_all(Fd(STDERR_FILENO), to_string(allowed.error())));
+            give_up(files, kRefused);
+        }
+    }
+
+    set_environment(command);
+    const auto argv = exec_words(command.argv);
+    execve(argv[0], argv.data(), environ);
+    give_up(files, errno);
 }
 
 // Keeps the first line, too: a check script gives its weight there.
@@ -290,7 +305,7 @@ void Jobs::report(Job& job, CommandEnd::How how, int number, Time now) {
     job.end.took = now - job.started;
     int error = 0;
     if (read(job.exec_error.get(), &error, sizeof error) == sizeof error) {
-        job.end.how = CommandEnd::How::not_started;
+        job.end.how = error == kRefused ? CommandEnd::How::refused : CommandEnd::How::not_started;
         job.end.number = error;
     }
     ended_(job.id, job.end);

@@ -302,5 +302,5 @@ def test_a_file_holds_a_state_or_a_weight(cluster, tmp_path):
             becomes("75%\n", "up", 75, "75"), becomes("drain\n", "up", 0, "drain"), becomes("ready\n", "up", 100, ""),
             becomes(None, "down", 0, "there is no such file"), becomes("up\n", "up", 100, "")]
     print("changes seen after", " ".join(f"{each:.2f}" for each in took), "s")
-    becomes("perhaps\n", "down", 0, "expected up, down, drain, maint or a percentage, got 'perhaps'")
+    becomes("perhaps\n", "down", 0, "expected up, down, drain, maint or a percentage in the first line")
     assert check_of(director, "web")["history"][-1]["state"] == "down"

@@ -102,6 +102,51 @@ def test_other_files_need_force_and_leave_copies(disk):
     assert {each.read_text() for each in disk.root.glob("state/before-restore-*/**/*") if each.is_file()} == {"# new", "renewed"}
 
 
+def test_links_stay_links(disk):
+    """certbot keeps its files in another folder."""
+    (disk.root / "archive").mkdir()
+    links = [disk.root / "etc/lvsd.toml", disk.root / "tls/a.crt"]
+    texts = [link.read_text() for link in links]
+    for link in links:
+        link.rename(disk.root / "archive" / link.name).write_text("# changed")
+        link.symlink_to(f"../archive/{link.name}")
+
+    disk.lvsctl("restore", "--force")
+    assert all(link.is_symlink() for link in links)
+    assert [link.read_text() for link in links] == texts
+
+
+def test_a_link_of_a_user_leads_no_file_into_a_folder_of_root(disk):
+    program = disk.root / "bin/notify"
+    shutil.chown(program.parent, "nobody")
+    program.unlink()
+    program.symlink_to("../etc/planted")
+
+    before = tree(disk.root / "etc")
+    assert "user nobody can change" in disk.lvsctl("restore", "--force", status=1)
+    assert tree(disk.root / "etc") == before
+
+
+def test_an_archive_in_the_folder_of_a_user_belongs_to_root(disk, tmp_path):
+    (tmp_path / "home").mkdir()
+    shutil.chown(tmp_path / "home", "nobody")
+    disk.archive = tmp_path / "home/a.tar.gz"
+
+    disk.lvsctl("backup", "--config", disk.root / "etc/lvsd.toml", "--state-dir", disk.root / "state")
+    assert (disk.archive.owner(), disk.archive.stat().st_mode & 0o777) == ("root", 0o600)
+    disk.lvsctl("restore")
+
+
+def test_a_large_program_comes_back(disk):
+    program, text = disk.root / "bin/notify", b"#!/bin/sh\n" + bytes(40 << 20)
+    program.write_bytes(text)
+    disk.lvsctl("backup", "--config", disk.root / "etc/lvsd.toml", "--state-dir", disk.root / "state")
+
+    shutil.rmtree(disk.root)
+    disk.lvsctl("restore")
+    assert hashlib.sha256(program.read_bytes()).digest() == hashlib.sha256(text).digest()
+
+
 def test_a_damaged_or_hostile_archive_changes_nothing(disk, tmp_path):
     good, key = disk.archive.read_bytes(), f"files{disk.root}/tls/a.key"
     shutil.rmtree(disk.root)

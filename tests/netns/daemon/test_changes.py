@@ -87,11 +87,14 @@ def test_a_new_log_that_lvsd_cannot_write_needs_force(alone, tmp_path):
     def logging_to(name):
         alone.config.write_text(f'{SITE}access_log = "text"\naccess_log_file = "{tmp_path / name}"\n')
 
-    (tmp_path / "link").symlink_to("a.log")
+    (tmp_path / "folder").mkdir()
+    (tmp_path / "link").symlink_to(alone.config)
     logging_to("a.log")
     alone.lvsctl("apply", "--dry-run")
     assert not (tmp_path / "a.log").exists()
-    for name, why in ("/proc/sys/a.log", "cannot write to"), ("link", "no regular file"), ("absent/a.log", "No such file"):
+    for name, why in [("/proc/sys/a.log", "cannot write to"), ("folder", "no regular file"),
+                      ("link", "belongs to the configuration"), (alone.state / "cluster.key", "or the state of lvsd"),
+                      ("absent/a.log", "No such file")]:
         logging_to(name)
         assert why in alone.refusal("apply", "--dry-run") and why in alone.refusal("apply")
     alone.lvsctl("apply", "--force")

@@ -9,98 +9,24 @@ import re
 import shutil
 import socket
 import socketserver
-import subprocess
 import tarfile
-import tempfile
 import threading
 
 import pytest
 
 from _bus import BASE, DEADLINE, NAME, bus, directory  # noqa: F401
+from _keys import ECHO, PROGRAMS, file_with, text_keys
 from labkit import topology
 from labkit.director import Member, make_members
 from labkit.waiting import wait_for
 
 MARK = "zqxj"
-ECHO = "127.0.0.1:8001"
 AS_NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
-ROUTER = {"interface": "eth0", "vrid": 51, "addresses": ["192.0.2.10/24"]}
 # Valid values of secret keys, where the marker alone is none. The kernel would show the arguments of a program that runs.
 FORMS = {"path": "/@?token=@", "header": "X-@: @", "query": "@=@", "redirect": "https://example.org/@", "rewrite": "/@/",
          "error_pages": "503: @", "proxy": "http://@.example.org:3128",
          "basic_auth_users": "@:$6$@$" + 86 * "x", **dict.fromkeys(["replace_headers", "replace_response_headers"], "X-Key ~ @ => @"),
          **dict.fromkeys(["headers", "set_headers", "add_headers", "set_response_headers", "add_response_headers"], "X-Key: @")}
-PROGRAMS = {"command", "script", "notify", "claim", "dns_hook"}
-
-
-@functools.cache
-def text_keys() -> list[tuple[str, str, dict]]:
-    """(table, key, schema) of each key that takes a text or a list of texts."""
-    schema = json.loads(subprocess.check_output(["lvsd", "--print-schema"]))
-    found = [("", "include", schema["properties"]["include"])]
-    for name, part in {**schema["properties"], **schema["$defs"]}.items():
-        for table in [form["then"] for form in part.get("allOf", [])] or [part.get("additionalProperties") or part]:
-            keys = table.get("properties", {})
-            place = f"check {keys['kind']['enum'][0]}" if name == "check" and keys else name
-            found += [(place, key, about) for key, about in keys.items() if about.get("type") not in ("integer", "boolean", "object")]
-    return found
-
-
-@functools.cache
-def eab_key_file():
-    file = tempfile.NamedTemporaryFile(buffering=0)
-    file.write(b"a2V5\n")
-    return file
-
-
-def toml(value) -> str:
-    if isinstance(value, dict):
-        return "{ " + ", ".join(f"{key} = {toml(each)}" for key, each in value.items()) + " }"
-    return f"[{', '.join(map(toml, value))}]" if isinstance(value, list) else json.dumps(value)
-
-
-def tables_with(number: int, place: str, setting: dict) -> dict:
-    """The smallest tables that have this setting, by their headers."""
-    def service(route=(), **more):
-        return {f"virtual_service.s{number}": {"address": f"127.0.0.1:{9000 + number}", "routes": [route or {"servers": [ECHO]}], **more}}
-
-    def router(**more):
-        return {f"virtual_router.r{number}": {**ROUTER, "vrid": 100 + number % 100, "version": 2,
-                                              "addresses": [f"192.0.2.{100 + number % 100}/24"], **more}}
-    lists = {"address": "addresses", "peer": "peers", "route": "routes", "rule": "rules", "track": "track"}
-    if place.startswith("check "):  # it fails, so that its reason quotes the echo
-        kind = place.split()[1]
-        needs = {"tcp": {"expect": "absent", "send": "ping"}, "udp": {"expect": "absent"}, "http": {"body": "absent"}}.get(kind, {})
-        if kind in ("mysql", "postgres"):
-            needs = {"query": "select 1", "expect": "absent"}
-        return service(check={"kind": kind, "interval": "1s", "timeout": "1s", **needs, **setting})
-    if place == "http_route":
-        needs = {"respond": 200} if "body" in setting else {} if "redirect" in setting else {"servers": [ECHO]}
-        return service({"path": "/", **needs, **setting})
-    if place == "server":
-        return service({"sticky_cookie": "server", "servers": [{"address": ECHO, **setting}]})
-    if place == "server_settings":
-        return service(added_servers=setting)
-    if place == "virtual_service":
-        return service(**setting)
-    if place == "virtual_router":
-        return router(**setting)
-    if place in lists:
-        return router(**{lists[place]: [setting]})
-    if "eab_key_id" in setting:
-        return {place: {"eab_key_file": eab_key_file().name, **setting}}
-    is_named = place in ("tracker", "sync_group", "server_template", "server_group", "director")
-    return {f"{place}.n{number}" if is_named else place: setting}
-
-
-def file_with(settings=()) -> str:
-    tables = {"": {}, "global": {"workers": 1, "max_removed_percent": 100}, "metrics": {"listen": "127.0.0.1:9650", "page": True},
-              "virtual_router.web": dict(ROUTER)}
-    for number, (place, key, value) in enumerate(settings):
-        for header, keys in tables_with(number, place, {key: value}).items():
-            tables.setdefault(header, {}).update(keys)
-    return "".join((header and f"[{header}]\n") + "".join(f"{key} = {toml(value)}\n" for key, value in keys.items())
-                   for header, keys in tables.items())
 
 
 def valid_secrets(generation: str) -> list:

@@ -82,6 +82,15 @@ TEST_F(FilesTest, IfOneFileCannotBeWrittenNoneChanges) {
     EXPECT_EQ(read("lvsd.toml"), "old");
 }
 
+TEST_F(FilesTest, AFileThatCannotBeCopiedIsNotRemoved) {
+    write("conf.d/local", "by hand");
+    fs::permissions(folder / "conf.d", fs::perms::all);
+    fs::permissions(folder / "conf.d/local", fs::perms::none);
+
+    EXPECT_FALSE(install_files({{{"", "new"}}, {"conf.d/*"}}, main, {}, folder));
+    EXPECT_TRUE(fs::exists(folder / "conf.d/local"));
+}
+
 TEST_F(FilesTest, TheStoreHasOnlyItsOwnBlobsAndWritesADamagedOneAgain) {
     Store store{monotonic_now(), {}, {{{.id = 1}, {}, make_blob("former")}}, {}};
     ASSERT_TRUE(write_store(folder, store));
@@ -131,16 +140,20 @@ TEST_F(FilesTest, AStoreOfAnotherFormatIsMovedAsideWhole) {
 TEST_F(FilesTest, AnInterruptedInstallIsFinishedAndALaterEditStays) {
     write("lvsd.toml", "old");
     write("conf.d/old", "old");
-    fs::create_directory(folder / "b");  // stops the install after its first file
-    const Bundle bundle{{{"", "new"}, {"a", "a"}, {"b", "b"}}, {"conf.d/*"}};
-    ASSERT_FALSE(install_files(bundle, main, {}, folder));
-    fs::remove(folder / "b");
+
+    // The folder for the copies takes the place of the second file when that is staged already. This stops the install.
+    const auto state = folder / "b";
+    const Bundle bundle{{{"", "new"}, {"a", "a"}, {"b/replaced", "b"}}, {"conf.d/*"}};
+    ASSERT_FALSE(install_files(bundle, main, {}, state));
+    fs::remove_all(state / "replaced");
+
     write("lvsd.toml", "edited");
     write("conf.d/own", "own");
-    EXPECT_EQ(unfinished_texts(main, folder).value().size(), 4U);
-    ASSERT_TRUE(finish_install(main, folder));
-    EXPECT_EQ(read("a") + read("b") + read("conf.d/old") + read("conf.d/own") + read("lvsd.toml"), "ab(none)ownedited");
-    EXPECT_FALSE(unfinished_texts(main, folder));
+    EXPECT_EQ(unfinished_texts(main, state).value().size(), 4U);
+    ASSERT_TRUE(finish_install(main, state));
+    EXPECT_EQ(read("a") + read("b/replaced") + read("conf.d/old") + read("conf.d/own") + read("lvsd.toml"),
+              "ab(none)ownedited");
+    EXPECT_FALSE(unfinished_texts(main, state));
 }
 
 }  // namespace

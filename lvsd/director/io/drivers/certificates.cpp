@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/director/io/drivers/certificates.hpp"
 
+#include <fcntl.h>
 #include <fmt/format.h>
-#include <glob.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -14,6 +14,7 @@
 #include "lvsd/cluster/io/store_files.hpp"
 #include "lvsd/proxy/io/certificate.hpp"
 #include "lvsd/proxy/wire.hpp"
+#include "lvsd/runtime/resolved_path.hpp"
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/state/problems.hpp"
 
@@ -23,35 +24,39 @@ namespace {
 constexpr std::int64_t kSecond = 1'000'000'000;  // in nanoseconds
 constexpr Duration kCertificatePoll = std::chrono::seconds(5);
 
-std::vector<std::string> matching(const std::string& pattern) {
-    glob_t found{};
-    std::vector<std::string> out;
-    if (::glob(pattern.c_str(), 0, nullptr, &found) == 0) out.assign(found.gl_pathv, found.gl_pathv + found.gl_pathc);
-    ::globfree(&found);
-    return without_key_files(out);
-}
-
+// Changes when the certificate or its key changes, or when lvsd gains or loses the right to read it.
 std::uint64_t stamp_of(const std::string& path) {
     auto paths = key_files_of(path);
     paths.push_back(path);
-    std::uint64_t out = 1;
-    for (const auto& each : paths)
-        if (struct stat about{}; ::stat(each.c_str(), &about) == 0)
-            out = mixed(out + static_cast<std::uint64_t>(about.st_ctim.tv_sec * kSecond + about.st_ctim.tv_nsec));
-    return out;
+
+    std::uint64_t stamp = 1;
+    for (const auto& each : paths) {
+        const auto file = open_path(each, O_RDONLY | O_NONBLOCK);
+        if (struct stat about{}; file && ::fstat(file->get(), &about) == 0)
+            stamp = mixed(stamp + static_cast<std::uint64_t>(about.st_ctim.tv_sec * kSecond + about.st_ctim.tv_nsec));
+        else if (!file)
+            stamp = mixed(stamp + static_cast<std::uint64_t>(file.error().code.value()));
+    }
+    return stamp;
+}
+
+bool is_absent(const std::string& path) {
+    const auto resolved = resolve_path(path);
+    return resolved ? !resolved->file : !is_refusal(resolved.error());
 }
 
 // The file, followed by its key file if it has a certificate and no key.
 Result<std::string> text_with_key(const std::string& path) {
-    const auto text = read_file(path);
-    if (!text) return fail(std::errc::io_error, "the file cannot be read");
+    const auto text = read_path(path);
+    if (!text) return fail(std::errc::io_error, "the file cannot be read: " + reason_of(text.error()));
     if (text->contains("PRIVATE KEY-----") || !text->contains("CERTIFICATE-----")) return text;
     const auto key_files = key_files_of(path);
     for (const auto& key_file : key_files) {
-        const auto key = read_file(key_file);
+        const auto key = read_path(key_file);
         if (key) return *text + '\n' + *key;
         if (key.error().code != std::errc::no_such_file_or_directory)
-            return fail(std::errc::io_error, fmt::format("its key {} cannot be read", key_file));
+            return fail(std::errc::io_error,
+                        fmt::format("its key {} cannot be read: {}", key_file, reason_of(key.error())));
     }
     return fail(
         std::errc::invalid_argument,
@@ -83,7 +88,7 @@ bool CertificateReader::reload(CertificateFiles& files, std::int64_t wall_ns) {
     std::set<std::string> in_use;
     bool has_changed = false;
     for (const auto& pattern : files.patterns_) {
-        auto& paths = files.found_[pattern] = matching(pattern);
+        auto& paths = files.found_[pattern] = without_key_files(paths_matching(pattern));
         if (paths.empty() && found.contains(pattern)) paths = found[pattern];  // all files are gone: keep their texts
         has_changed |= !found.contains(pattern) || found[pattern] != paths;
         for (const auto& path : paths) {
@@ -92,7 +97,7 @@ bool CertificateReader::reload(CertificateFiles& files, std::int64_t wall_ns) {
             if (const auto stamp = stamp_of(path); std::exchange(file.stamp, stamp) == stamp) continue;
             read(path, file);
             if (found.empty()) file.is_lost = file.text.empty();
-            file.is_missing = ::access(path.c_str(), F_OK) != 0;
+            file.is_missing = is_absent(path);
             has_changed = true;
         }
     }
@@ -155,7 +160,7 @@ std::vector<config::Diagnostic> certificate_warnings(const model::Config& config
         out.push_back({path, 0, 0, fault, state::alert_of({state::Cause::certificate}, {}).command});
     if (std::ranges::any_of(config.services, &model::VirtualService::acme) && ::access("/usr/bin/uacme", X_OK) != 0)
         out.push_back({path, 0, 0, "`acme` needs the program /usr/bin/uacme; install the package uacme"});
-    if (const auto& file = config.acme.ca_file; !file.empty() && ::access(file.c_str(), R_OK) != 0)
+    if (const auto& file = config.acme.ca_file; !file.empty() && !read_path(file))
         out.push_back({path, 0, 0, fmt::format("`ca_file` {} cannot be read", file)});
     return out;
 }

@@ -6,6 +6,7 @@
 
 #include "lvsd/cluster/io/bundle_files.hpp"
 #include "lvsd/cluster/io/store_files.hpp"
+#include "lvsd/runtime/file_transaction.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::director {
@@ -20,10 +21,12 @@ std::string own_key_file(const std::string& state_dir) {
 // A new key also goes to the state directory: the cluster's configuration may name no `key_file`.
 Result<void> write_key(const WriteFiles& wanted, const Places& places) {
     const auto own = own_key_file(places.state_dir), path = wanted.key_file.empty() ? own : wanted.key_file;
-    if (wanted.key.empty() || (wanted.files && ::access(path.c_str(), F_OK) == 0)) return {};
-    if (!wanted.files && path != own)
-        if (auto written = write_file_atomically(own, wanted.key + '\n', 0600); !written) return written;
-    return write_file_atomically(path, wanted.key + '\n', 0600);
+    if (wanted.key.empty() || (wanted.files && permissions_of(path))) return {};
+
+    const auto text = wanted.key + '\n';
+    if (path == own || !wanted.files)
+        if (auto written = write_file_atomically(own, text, 0600); !written) return written;
+    return path == own ? Result<void>() : replace_file(path, text, {.mode = 0600});
 }
 
 FilesWritten write_files(const WriteFiles& wanted, const Places& places) {
@@ -44,8 +47,8 @@ Result<std::string> read_key(const model::Cluster& cluster, const std::string& s
     const auto path = cluster.key_file.empty() ? own_key_file(state_dir) : cluster.key_file;
     if (cluster.key_file.empty() && (state_dir.empty() || ::access(path.c_str(), F_OK) != 0)) return {};
     const auto* where = cluster.key_file.empty() ? "the cluster's key" : "`key_file` of [cluster]";
-    auto key = read_file(path);
-    if (!key) return fail_in(where, key.error());
+    auto key = cluster.key_file.empty() ? read_file(path) : read_path(path);
+    if (!key) return fail_to(fmt::format("{}: read {}", where, path), key.error());
     key->erase(key->find_last_not_of(" \t\r\n") + 1);
     const auto* cure =
         cluster.key_file.empty() ? "copy it from another member, and reload" : "make one with `openssl rand -hex 32`";

@@ -38,6 +38,7 @@ std::string word(CommandEnd::How how, bool success) {
         case CommandEnd::How::timed_out:
             return "timeout";
         case CommandEnd::How::not_started:
+        case CommandEnd::How::refused:
             return "not-started";
         case CommandEnd::How::lost:
             return "lost";

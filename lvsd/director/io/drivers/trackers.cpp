@@ -15,6 +15,7 @@
 
 #include "lvsd/runtime/processes.hpp"
 #include "lvsd/runtime/read_lease.hpp"
+#include "lvsd/runtime/resolved_path.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::director {
@@ -49,8 +50,10 @@ bool can_become_down(std::string_view text) {
 
 FileSample read_tracked_file(const std::string& path) {
     constexpr std::size_t kEnough = 16;
-    const Fd fd = open_without_waiting(path);
-    if (!fd) return {{.good = false, .why = "the file cannot be read: " + std::generic_category().message(errno)}};
+    const auto opened = open_path(path, O_RDONLY | O_NONBLOCK);
+    if (!opened) return {{.good = false, .why = "the file cannot be read: " + reason_of(opened.error())}};
+
+    const Fd& fd = *opened;
     if (const auto text = beginning_of(fd, kEnough); !can_become_down(text)) return {evaluate_text(text)};
     const ReadLease lease(fd.get());
     if (lease.writers() == Writers::some) return {.result = {}, .settles_in = std::nullopt};

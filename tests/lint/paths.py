@@ -1,0 +1,65 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""No code opens a configured path by itself: it must use lvsd/runtime/resolved_path.hpp.
+
+A call may name a fixed path, such as one in /proc. Any other call needs its file in the list below.
+
+  paths.py [--self-test]
+"""
+import re
+import sys
+from fnmatch import fnmatch
+from pathlib import Path
+
+from common import CPP, ROOT, expect, files, finish, read
+
+OPENS = re.compile(r"""(?:(?<![\w>])::open|(?<![\w.>])(?:openat|fopen|creat|opendir|glob|chmod|execv\w*|posix_spawnp?|read_file
+                       |open_without_waiting|write_file_atomically|[io]?fstream(?:\ \w+)?)|(?<![\w.>:])open(?=\([^;{]*\bO_))
+                       \(\s*+(?!(?:fmt::format\()?"/(?:proc|sys|dev|etc|run|sbin)/|proc_path\(|authorities_file\()""", re.X)
+COMMENT = re.compile(r"//.*")
+
+# The origin of the paths that these files use directly.
+TRUSTED = {
+    "the rule itself": ["lvsd/runtime/file*", "lvsd/runtime/resolved_path.cpp", "lvsd/runtime/runtime.hpp"],
+    "the rule has judged them": ["lvsd/runner/io/jobs.cpp"],
+    "the system": ["ipvs/io/ftp_helper.cpp", "ipvs/io/modprobe.cpp", "ipvs/io/sysctls.cpp", "vrrp/io/device.cpp",
+                   "lvsd/runner/io/outside.cpp", "lvsd/runtime/process*.cpp", "lvsd/runtime/program.cpp", "lvsd/runtime/route.cpp",
+                   "lvsd/runtime/sandbox.cpp", "lvsd/director/io/drivers/sessions.cpp"],
+    "the programs of lvsd": ["lvsd/main.cpp", "lvsd/ctl/lvsd_program.cpp", "lvsd/ctl/remote.cpp", "lvsd/runtime/supervisor.cpp"],
+    "the state directory": ["lvsd/backup/io/collect.cpp", "lvsd/backup/io/restore.cpp", "lvsd/cluster/io/*_files.cpp",
+                            "lvsd/director/io/drivers/cluster_files.cpp", "lvsd/director/io/drivers/state_file.cpp",
+                            "lvsd/director/io/main_loop.cpp", "lvsd/timeline/io/store.cpp"],
+    "the command line": ["lvsd/config/io/files.cpp", "lvsd/ctl/config/config_new.cpp", "lvsd/dbus/io/listener.cpp",
+                         "lvsd/director/io/drivers/config_file_watch.cpp", "lvsd/import/*"],
+    "a process without privileges": ["lvsd/acme/io/*"],
+    "none: its read_file() opens nothing": ["lvsd/base/script.cpp"],
+}
+
+
+def check(path: Path, text: str) -> list[str]:
+    if any(fnmatch(path.as_posix(), pattern) for patterns in TRUSTED.values() for pattern in patterns):
+        return []
+
+    code = COMMENT.sub("", text)
+    lines = [code.count("\n", 0, call.start()) + 1 for call in OPENS.finditer(code)]
+    return [f"{path}:{line}: a path is used directly; use open_path(), read_path() or FileTransaction" for line in lines]
+
+
+def self_test() -> int:
+    file = Path("checkers/io/new.cpp")
+    for call in ("::open(path.c_str(), O_RDONLY)", "open(name, O_RDONLY)", "read_file(key)", "std::ifstream in(path)"):
+        expect(call, check(file, f"\nauto x = {call};"), "new.cpp:2")
+    for call in ('read_file("/proc/stat")', "socket.open({})", "open_path(path, O_RDONLY)", "1; // read_file(path)"):
+        expect(call, check(file, f"auto x = {call};"))
+    return 0
+
+
+def main() -> int:
+    if sys.argv[1:] == ["--self-test"]:
+        return self_test()
+    sources = [path for path in files(ROOT) if path.suffix in CPP and path.parts[0] != "tests"]
+    return finish([problem for path in sources for problem in check(path, read(ROOT, path))], len(sources))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
