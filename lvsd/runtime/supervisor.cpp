@@ -17,6 +17,7 @@
 #include <fstream>
 
 #include "lvsd/runtime/clock.hpp"
+#include "lvsd/runtime/cpu_time.hpp"
 #include "lvsd/runtime/exec_words.hpp"
 #include "lvsd/runtime/fd_link.hpp"
 
@@ -383,9 +384,9 @@ void Supervisor::receive_within_share() {
         return;
     }
 
-    const auto before = read_clock_ns(CLOCK_THREAD_CPUTIME_ID);
+    const auto before = thread_cpu_time();
     if (!receive_one()) return;
-    const auto cost = Duration(read_clock_ns(CLOCK_THREAD_CPUTIME_ID) - before) + kCostOfTurn;
+    const auto cost = thread_cpu_time() - before + kCostOfTurn;
 
     throttled_until_ = std::max(throttled_until_, now - kCredit) + cost * 100 / program_.max_loop_percent;
     last_seen_ = monotonic_now();

@@ -14,6 +14,7 @@
 #include "../state/sample.hpp"
 #include "lvsd/metrics/io/listen_socket.hpp"
 #include "lvsd/runtime/clock.hpp"
+#include "lvsd/runtime/cpu_time.hpp"
 #include "tests/unit/patience.hpp"
 
 namespace lvs::metrics {
@@ -83,16 +84,15 @@ protected:
 };
 
 TEST_F(MetricsClientTest, AFloodGetsOnlyItsShareOfTheLoop) {
-    const auto processor_time = [] { return Duration(read_clock_ns(CLOCK_THREAD_CPUTIME_ID)); };
     for (const auto& step : {send(wire::Alive{}), send(Format::text) + "; read()"}) {
         start("while True: " + step);
         const auto began = monotonic_now();
-        const auto before = processor_time();
+        const auto before = thread_cpu_time();
         loop_.run_for(1500ms);
 
         // The share of one second is credit, and that of half a second is our tolerance.
         const auto allowed = (monotonic_now() - began + 1500ms) * Client::kLoopPercent / 100;
-        EXPECT_LT((processor_time() - before) / 1ms, allowed / 1ms) << step;
+        EXPECT_LT((thread_cpu_time() - before) / 1ms, allowed / 1ms) << step;
         EXPECT_EQ(failure_, "");
     }
 }
