@@ -131,7 +131,7 @@ def master(node, config: str) -> Director:
     if not is_ours():  # the first table would make the kernel run modprobe 60 times, which is slow in the emulator
         node.run("modprobe -qa nft_chain_nat nft_ct nft_fib_inet nft_masq nft_nat nft_connlimit nft_reject_inet".split())
     director = Director(node, config).start()
-    director.wait_routers("master")
+    director.wait_routers("master", 60)  # the first start in a machine reads all programs from the busy host
     return director
 
 

@@ -104,7 +104,7 @@ def test_a_flow_takes_it_after_a_few_packets(director, six, method):
     flow.until_fast()
     before = flow.fast()
     assert flow.requests(50) == 50
-    assert flow.fast() - before >= 49  # a late notification about a link may end a way
+    assert flow.fast() - before >= 50 - len(stage.LINKS)  # the late notification about each link may end a way
     if method == "nat":
         before = flow.fast()
         wait_for(lambda: flow.answers(10) == 10 and flow.fast() > before, 10, "the answers take it, too")
