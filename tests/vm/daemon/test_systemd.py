@@ -147,6 +147,13 @@ access_log_file = "/var/log/lvsd/site.log"
     assert set(run("ps", "-o", "user:20=", "-C", "lvsd-proxy").stdout.split()) == {"lvsd-proxy"}
 
 
+def test_the_metrics_are_served_within_the_unit(service):
+    CONFIG.write_text(GOOD + '[metrics]\nlisten = "127.0.0.1:9107"\n')
+    run("systemctl", "reload", "lvsd")
+    wait_for(lambda: "# TYPE lvsd_" in run("curl", "-sf", "127.0.0.1:9107/metrics").stdout, 60, "a scrape is answered")
+    assert run("ps", "-o", "user:20=", "-C", "lvsd-metrics").stdout.split() == ["lvsd-metrics"]
+
+
 def test_requests_push_no_event_out_of_the_journal_and_a_report_has_only_its_events(service, tmp_path):
     limit = Path("/run/systemd/system/lvsd.service.d/limit.conf")
     limit.parent.mkdir(exist_ok=True)
