@@ -322,6 +322,7 @@ listen web
     def upgrade(self) -> None:
         """Its package reloads it, which starts the new program."""
         worker = self._ask("show info").partition("Pid:")[2].split()[0]
+        wait_for(self._catches_reloads, 30, "HAProxy's master is ready for a reload", 0.1)
         self.proxy.send(signal.SIGUSR2)
         wait_for(lambda: self._ask("show info").partition("Pid:")[2].split()[0] != worker, 30, "a new worker runs", 0.1)
 
@@ -334,6 +335,12 @@ listen web
         super().stop()
         if self.proxy and self.proxy.alive():
             self.proxy.stop(signal.SIGTERM)
+
+    def _catches_reloads(self) -> bool:
+        """The master of HAProxy 2.6 still ignores SIGUSR2 for a moment after its new worker has begun to answer."""
+        status = Path(f"/proc/{self.proxy.popen.pid}/status").read_text()
+        caught = int(re.search(r"SigCgt:\t(\w+)", status)[1], 16)
+        return bool(caught & (1 << (signal.SIGUSR2 - 1)))
 
     def _ask(self, command: str) -> str:
         with socket.socket(socket.AF_UNIX) as stats:
