@@ -8,6 +8,7 @@
 #include <sys/types.h>
 
 #include <array>
+#include <cerrno>
 #include <cstring>
 #include <span>
 #include <vector>
@@ -46,6 +47,7 @@ inline constexpr std::size_t kMaxFdsPerMessage = 253;  // SCM_MAX_FD
 }
 
 // As recv(2). Received descriptors are appended to `fds`, even if the message is invalid.
+// When the peer has ended, it returns the remaining messages, and then 0.
 [[nodiscard]] inline ssize_t receive_message(int link, std::span<std::uint8_t> buffer, std::vector<Fd>& fds) {
     alignas(cmsghdr) std::array<char, CMSG_SPACE(kMaxFdsPerMessage * sizeof(int))> control{};
     iovec part{.iov_base = buffer.data(), .iov_len = buffer.size()};
@@ -54,8 +56,13 @@ inline constexpr std::size_t kMaxFdsPerMessage = 253;  // SCM_MAX_FD
     message.msg_iovlen = 1;
     message.msg_control = control.data();
     message.msg_controllen = control.size();
-    const auto size = recvmsg(link, &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+
+    // If the peer has ended with unread messages, Linux reports a reset once, ahead of the messages that it has sent.
+    constexpr int kFlags = MSG_DONTWAIT | MSG_CMSG_CLOEXEC;
+    auto size = recvmsg(link, &message, kFlags);
+    if (size < 0 && errno == ECONNRESET) size = recvmsg(link, &message, kFlags);
     if (size < 0) return size;
+
     for (auto* header = CMSG_FIRSTHDR(&message); header; header = CMSG_NXTHDR(&message, header)) {
         if (header->cmsg_level != SOL_SOCKET || header->cmsg_type != SCM_RIGHTS) continue;
         const auto count = (header->cmsg_len - CMSG_LEN(0)) / sizeof(int);

@@ -421,7 +421,11 @@ bool Supervisor::take(std::span<const std::uint8_t> message) {
 }
 
 void Supervisor::send(std::vector<std::uint8_t> message, std::vector<Fd> fds) {
-    if (!ready_) return;
+    if (ready_) send_early(std::move(message), std::move(fds));
+}
+
+void Supervisor::send_early(std::vector<std::uint8_t> message, std::vector<Fd> fds) {
+    if (!link_.is_open()) return;
     unsent_.push_back({std::move(message), std::move(fds)});
     flush();
 }

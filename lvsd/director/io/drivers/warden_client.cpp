@@ -38,7 +38,7 @@ void Warden::start() {
     };
     const auto on_ready = [this] {
         failure_.clear();
-        forward_handoff();
+        send_handoff(*process_);
         replaced_.reset();
         callbacks_.on_ready();
     };
@@ -56,14 +56,14 @@ void Warden::start() {
 
 void Warden::set_handoff(warden::Descriptors handoff) {
     handoff_ = std::move(handoff);
-    forward_handoff();
+    const auto& on_duty = replaced_ ? replaced_ : process_;
+    if (on_duty) send_handoff(*on_duty);
 }
 
-void Warden::forward_handoff() {
-    for (auto* process : {process_.get(), replaced_.get()})
-        if (process != nullptr)
-            warden::send_handoff(
-                handoff_, [process](std::uint8_t kind, std::vector<Fd> fds) { process->send({kind}, std::move(fds)); });
+// lvsd serves without waiting for its first warden, so it can crash before that is ready.
+void Warden::send_handoff(Supervisor& process) {
+    warden::send_handoff(
+        handoff_, [&process](std::uint8_t kind, std::vector<Fd> fds) { process.send_early({kind}, std::move(fds)); });
 }
 
 void Warden::claim() {

@@ -40,7 +40,7 @@ public:
 
 private:
     void start();
-    void forward_handoff();
+    void send_handoff(Supervisor& process);
     void claim();
     void renew();
 
