@@ -158,8 +158,9 @@ private:
     std::vector<Instance*> announcing_;
     std::map<int, Pacer> pacers_;  // by interface
     std::vector<Instance*> repeating_;
-    // Switches with ARP inspection commonly allow a port 15 packets a second, and VLANs share a port.
-    Pacer repeat_pacer_{5, 2};
+    // Switches with ARP inspection commonly allow a port 15 packets a second, and VLANs share a port. Together with
+    // its probes for conflicts, a healthy master takes at most 5 of them. The rest is for the probes after a failure.
+    Pacer repeat_pacer_{3, 2};
     std::map<std::string, std::vector<Instance*>> groups_;
     std::vector<Member> members_;                  // scratch
     std::vector<SavedRole> former_;                // until the first apply()

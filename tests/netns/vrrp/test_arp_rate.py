@@ -7,6 +7,7 @@ from labkit.routers import DIRECTORS, config
 from labkit.waiting import wait_for
 
 LIMIT = 15  # packets a second
+BUDGET = 5  # packets a second of a healthy master: repeats and probes together
 ADDRESSES = [f"10.77.0.{n}" for n in range(100, 125)]
 
 
@@ -24,7 +25,7 @@ def test_only_the_first_announcement_is_a_burst(make_cluster):
         start(node)
         wait_for(lambda: all(announced(requests).count(each) >= 2 for each in ADDRESSES), 60, "each address is repeated")
         wait_for(lambda: not all(each.is_gratuitous for each in requests.all()), 60, "the master probes for conflicts")
-        assert arp.peak(requests.all()[len(ADDRESSES):]) < LIMIT
+        assert arp.peak(requests.all()[len(ADDRESSES):]) <= BUDGET
 
 
 def test_the_settings_of_the_guide_pace_a_failover(make_cluster):
