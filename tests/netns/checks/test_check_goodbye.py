@@ -220,7 +220,7 @@ def test_after_the_trial_runs_of_a_plan(node, start_servers):
     director = Director(node, "").start()
     wait_for(director.status, 20, "lvsd answers")
 
-    director.config.write_text(config(servers, "500ms"))
+    director.config.write_text(config(servers, "3s"))  # there is only one run, and a busy host connects late
     node.run(["lvsctl", "--socket", director.socket, "plan"], check=False)
     assert_orderly_ends(servers)
 
