@@ -4,10 +4,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <set>
 #include <span>
 #include <string_view>
 
+#include "lvsd/base/base.hpp"
 #include "lvsd/base/text.hpp"
 
 namespace lvs {
@@ -179,16 +181,51 @@ bool is_shell_command(const std::vector<std::string>& argv) {
     return argv.size() > 2 && is_listed(last_name(argv[0]), "sh bash") && argv[1] == "-c";
 }
 
-// Splits a command of sh(1) into its words, and removes their quotes.
+// True for a keyword of sh(1), and for the assignment of a variable.
+bool precedes_program(const std::string& word) {
+    return is_listed(word, "exec command if then elif else while until do ! {") || word.find('=') < word.find('/');
+}
+
+// Splits a command of sh(1) into its words, without quotes and redirections. But a file of input after the program
+// counts as an argument, because a shell would run it.
 std::vector<std::string> unquoted_words(std::string_view command) {
     std::vector<std::string> words;
-    for (const auto quoted : split_commands(command, " \t")) {
+    for (const auto quoted : split_commands(command, " \t<>")) {
+        const std::string_view before(command.begin(), quoted.begin());
+        const std::string_view after(quoted.end(), command.end());
+        const bool is_descriptor = after.starts_with('>') && parse_number(quoted);
+        const bool is_output = trimmed(before).ends_with('>');
+        const bool is_leading_input = trimmed(before).ends_with('<') && std::ranges::all_of(words, precedes_program);
+        if (is_descriptor || is_output || is_leading_input) continue;
+
         std::string word(quoted);
         std::erase_if(word, [](char c) { return c == '"' || c == '\''; });
         if (!word.empty()) words.push_back(std::move(word));
     }
     return words;
 }
+
+struct Interpreter {
+    std::string_view names;
+    std::string_view code_letters;   // after one of these options comes the code itself, or the name of a module
+    std::string_view value_letters;  // these options take the rest of their word as a value, as in -Mlocale
+    bool is_shell = false;
+
+    // Options can share a word, as in -ec.
+    [[nodiscard]] bool announces_code(std::string_view word) const {
+        if (!word.starts_with('-') || word.starts_with("--")) return false;
+        return word.find_first_of(code_letters) < word.find_first_of(value_letters);
+    }
+};
+
+constexpr std::array kInterpreters{
+    Interpreter{.names = "sh bash dash ksh zsh . source", .code_letters = "c", .value_letters = "", .is_shell = true},
+    Interpreter{.names = "python", .code_letters = "cm", .value_letters = "WX"},
+    Interpreter{.names = "perl", .code_letters = "eE", .value_letters = "CFIMdimx"},
+    Interpreter{.names = "ruby", .code_letters = "e", .value_letters = "CEFIWirx"},
+    Interpreter{.names = "php", .code_letters = "r", .value_letters = "cdfz"},
+    Interpreter{.names = "node lua", .code_letters = "ep", .value_letters = "l"},
+};
 
 class CodeFinder {
 public:
@@ -203,8 +240,8 @@ public:
         auto name = last_name(*program);
         name = name.substr(0, name.find_first_of("0123456789"));  // python3.11
         if (is_listed(name, kWrappers)) add_wrapped(arguments);
-        if (is_listed(name, kShells)) add_script(arguments, true);
-        if (is_listed(name, kInterpreters)) add_script(arguments, false);
+        for (const auto& interpreter : kInterpreters)
+            if (is_listed(name, interpreter.names)) add_script(arguments, interpreter);
 
         // The first path after flock(1) is its lock.
         const auto lock = std::ranges::find_if(arguments, [](const auto& word) { return word.contains('/'); });
@@ -214,15 +251,8 @@ public:
     std::set<std::string> files;
 
 private:
-    static constexpr std::string_view kShells = "sh bash dash ksh zsh . source";
-    static constexpr std::string_view kInterpreters = "python perl ruby php node lua";
     static constexpr std::string_view kWrappers =
         "keepalived-notify env timeout nice ionice nohup setsid stdbuf taskset chrt";
-
-    // True for a keyword of sh(1), and for the assignment of a variable.
-    static bool precedes_program(const std::string& word) {
-        return is_listed(word, "exec command if then elif else while until do ! {") || word.find('=') < word.find('/');
-    }
 
     // Programs run in the folder "/". Empty: there is no program with this plain name.
     [[nodiscard]] std::string path_of(const std::string& word) const {
@@ -230,26 +260,34 @@ private:
         return word.starts_with('/') ? word : '/' + word;
     }
 
-    // The options of a wrapper, and their values, name no program.
+    // The program is the first argument that names one. But `env -S` and `flock -c` take a command in one word, and
+    // `env -C` takes a folder.
     void add_wrapped(std::span<const std::string> arguments) {
-        const auto is_program = [this](const std::string& word) { return !path_of(word).empty(); };
-        add_command({std::ranges::find_if(arguments, is_program), arguments.end()});
+        std::string_view previous;
+        for (auto word = arguments.begin(); word != arguments.end(); ++word) {
+            if (is_listed(previous, "-S -c --command") && word->find_first_of(" <>") != std::string::npos) {
+                add_shell_code(*word);
+                return;
+            }
+            if (previous != "-C" && !word->starts_with('-') && !path_of(*word).empty()) {
+                add_command({word, arguments.end()});
+                return;
+            }
+            previous = *word;
+        }
     }
 
     // The script is the first file among the arguments, unless an option says that the code itself follows.
-    void add_script(std::span<const std::string> arguments, bool is_shell) {
+    void add_script(std::span<const std::string> arguments, const Interpreter& interpreter) {
         for (auto word = arguments.begin(); word != arguments.end(); ++word) {
             if (!word->starts_with('-') && word->contains('/')) {
                 add_file(path_of(*word));
                 if (read_(path_of(*word))) return;  // otherwise it may be a folder of libraries
             }
 
-            const bool has_letters = word->starts_with('-') && !word->starts_with("--");
-            if (is_shell && has_letters && word->contains('c') && word + 1 != arguments.end()) {
-                add_shell_code(word[1]);
-                return;
-            }
-            if (!is_shell && is_listed(*word, "-c -m -r -e -le -ne -pe")) return;
+            if (!interpreter.announces_code(*word)) continue;
+            if (interpreter.is_shell && word + 1 != arguments.end()) add_shell_code(word[1]);
+            return;
         }
     }
 

@@ -154,6 +154,11 @@ private:
         ++links_;
         if (links_ > kMaxLinks) return fail_errno(ELOOP, "");
 
+        // The text of this link is "/", whichever files that process sees.
+        if (at_.name == "root" && is_in_proc(at_.file))
+            return refusal(at_.location.string() +
+                           " leads to the mounts of a process; mount the folder where lvsd runs");
+
         std::string target(PATH_MAX, '\0');
         const auto size = ::readlinkat(at_.file.get(), "", target.data(), target.size());
         if (size <= 0) return fail_errno(size == 0 ? ENOENT : errno, "");
@@ -182,6 +187,10 @@ private:
     std::optional<FileIdentity> folder_writers_;
     bool is_folder_sticky_ = false;
 };
+
+bool is_absent(const Error& error) {
+    return error.code == std::errc::no_such_file_or_directory || error.code == std::errc::not_a_directory;
+}
 
 // Returns the entries of `folder` that match one level of a pattern. A plain name needs no right to list the folder.
 Result<std::vector<std::string>> names_matching(const std::string& folder, const std::string& pattern) {
@@ -237,8 +246,10 @@ Result<Fd> ResolvedPath::open(int flags, mode_t mode) const {
         if (file) return ::open(proc_path(file).c_str(), flags & ~O_CREAT, mode);
         return ::openat(folder.get(), name.c_str(), flags | O_EXCL, mode);
     });
-    if (!opened) return std::unexpected(opened.error());
-    return Fd(*opened);
+    if (opened) return Fd(*opened);
+
+    if (file && ::access("/proc/self/fd", F_OK) != 0) return refusal("lvsd needs /proc to open it; mount /proc");
+    return std::unexpected(opened.error());
 }
 
 Result<void> ResolvedPath::check_folder_writable() const {
@@ -260,6 +271,12 @@ Result<Fd> open_path(const std::string& path, int flags, mode_t mode) {
     return resolved->open(flags, mode);
 }
 
+Result<void> check_replaceable(const std::string& path, LastLink last_link) {
+    const auto place = resolve_path(path, last_link);
+    if (!place) return std::unexpected(place.error());
+    return place->check_folder_writable();
+}
+
 Result<std::string> read_path(const std::string& path, std::size_t max_bytes) {
     const auto file = open_path(path, O_RDONLY | O_NONBLOCK);
     if (!file) return std::unexpected(file.error());
@@ -278,19 +295,19 @@ std::vector<std::string> paths_matching(const std::string& pattern) {
     const auto fixed_size = pattern.rfind('/', pattern.find_first_of(kWildcards)) + 1;  // npos + 1 is 0
     std::set<std::string> paths{pattern.substr(0, fixed_size)};
     const auto levels = split_words<std::string>(pattern.substr(fixed_size), "/");
-    std::set<std::string> refused;
+    std::set<std::string> unreadable;
 
     for (const auto& level : levels) {
         const auto* separator = &level == &levels.back() ? "" : "/";
         for (const auto& folder : std::exchange(paths, {})) {
             const auto names = names_matching(folder, level);
-            if (!names && is_refusal(names.error())) refused.insert(folder + level);
+            if (!names && !is_absent(names.error())) unreadable.insert(folder + level);
             for (const auto& name : names.value_or(std::vector<std::string>()))
                 paths.insert(folder + name + separator);
         }
     }
 
-    paths.merge(refused);
+    paths.merge(unreadable);
     return {paths.begin(), paths.end()};
 }
 

@@ -65,15 +65,18 @@ enum class LastLink : std::uint8_t { follow, stay };
 // Resolves `path`, and opens it.
 [[nodiscard]] Result<Fd> open_path(const std::string& path, int flags, mode_t mode = 0);
 
+// Returns an error unless the rule and the kernel allow making and removing an entry at `path`. It changes nothing.
+[[nodiscard]] Result<void> check_replaceable(const std::string& path, LastLink last_link = LastLink::follow);
+
 // Returns the content of a regular file of at most `max_bytes`, by the rule. It never waits for a pipe or a device.
 [[nodiscard]] Result<std::string> read_path(const std::string& path, std::size_t max_bytes = 64U << 20U);
 
-// Returns the sorted matches of a pattern of glob(7). For a folder that the rule closes, it returns the pattern of that
-// folder. So the caller gets the refusal when it reads that, and nobody learns the names.
+// Returns the sorted matches of a pattern of glob(7). For a folder that it cannot list, it returns the pattern of that
+// folder. So the caller gets an error when it reads that: no file is missed silently, and nobody learns the names.
 [[nodiscard]] std::vector<std::string> paths_matching(const std::string& pattern);
 
 // Returns a refusal if another user can change the code that root would run for `argv` (code_files() of script.hpp).
-// It begins with the action: "run /opt/check as root: ...".
+// It begins with the action: "run /opt/check as root: ...". An error of the kernel means that nobody could run it.
 [[nodiscard]] Result<void> check_root_may_run(const std::vector<std::string>& argv);
 
 // Returns an error that is a whole sentence for the operator.

@@ -138,6 +138,11 @@ Result<void> add_files(const config::Loaded& loaded, Entries& out, Summary& summ
         if (!text) return fail_to("cannot read " + path, text.error());
         out[name_of_file(path)] = entry_like(path, *text, summary);
         summary.files.push_back(path);
+
+        if (const auto allowed = check_replaceable(path); !allowed && is_refusal(allowed.error()))
+            summary.notes.push_back(
+                fmt::format("A restore here fails if it must replace {}: {}.", path, reason_of(allowed.error())));
+
         auto folder = std::filesystem::path(path).lexically_normal().parent_path();
         for (; folder.has_relative_path(); folder = folder.parent_path())
             if (std::filesystem::exists(folder) && !out.contains(name_of_file(folder)))

@@ -207,8 +207,7 @@ Result<config::Texts> compare_with_disk(Plan& plan, const Request& request) {
             out.emplace(path, *present);
         }
 
-        const auto place = resolve_path(path, next ? LastLink::follow : LastLink::stay);
-        const auto allowed = place ? place->check_folder_writable() : std::unexpected(place.error());
+        const auto allowed = check_replaceable(path, next ? LastLink::follow : LastLink::stay);
         if (!allowed) return fail_to("cannot replace " + path, allowed.error());
         plan.files.emplace(path, std::move(next));
     }
@@ -242,6 +241,12 @@ Result<void> stage_folder(FileTransaction& transaction, const std::filesystem::p
 
     auto permissions = permissions_on_this_machine(folder, archived->second, plan.summary);
     permissions.mode &= 0775U;
+
+    // The folder of a user gets its files with the rights of that user.
+    if (permissions.owner->user != 0 && (permissions.mode & S_IWUSR) == 0) {
+        permissions.mode |= S_IWUSR;
+        plan.summary.notes.push_back(fmt::format("{} is now writable for its owner.", folder.string()));
+    }
     if (auto made = transaction.make_folders(folder, permissions); !made) return made;
 
     if (const auto made = permissions_of(folder); made && made->owner->user != permissions.owner->user)

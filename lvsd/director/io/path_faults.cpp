@@ -26,8 +26,7 @@ Result<void> check_readable(const std::string& path) {
 }
 
 Result<void> check_socket(const std::string& path) {
-    const auto place = resolve_path(path, LastLink::stay);
-    const auto allowed = place ? place->check_folder_writable() : std::unexpected(place.error());
+    const auto allowed = check_replaceable(path, LastLink::stay);
     if (!allowed) return fail_to("listen on " + path, allowed.error());
     return {};
 }
@@ -103,6 +102,20 @@ std::vector<PathFault> refused_paths(const config::Loaded& loaded, const std::st
                               log.path)});
     }
     return faults;
+}
+
+std::vector<std::string> refused_writes(const config::Loaded& loaded, const std::string& log_dir) {
+    std::vector<std::string> sentences;
+    const auto try_write = [&sentences](const std::string& path, std::string_view purpose) {
+        const auto allowed = check_replaceable(path);
+        if (allowed || !is_refusal(allowed.error())) return;
+        sentences.push_back(fmt::format("lvsd will not write {} {}: {}", path, purpose, reason_of(allowed.error())));
+    };
+
+    for (const auto& source : loaded.sources.files)
+        if (!source.is_named) try_write(source.path, "for a rollback, or for an apply on another director");
+    if (!log_dir.empty()) try_write(log_dir + "/access.log", "for --log-dir");
+    return sentences;
 }
 
 std::vector<PathFault> unwritable_logs(const model::Config& config) {

@@ -20,6 +20,10 @@ namespace lvs::director {
                                                               const std::string& main_file,
                                                               const std::string& state_dir);
 
+// Returns a sentence for each TOML file of `loaded` that the same rule does not let lvsd replace, and one if it refuses new
+// files in `log_dir`, which may be empty. lvsd serves all the same.
+[[nodiscard]] std::vector<std::string> refused_writes(const config::Loaded& loaded, const std::string& log_dir);
+
 // Returns the access logs that the kernel would not let this process open. Only the daemon can know that, because systemd
 // makes its folders and its sandbox.
 [[nodiscard]] std::vector<preflight::PathFault> unwritable_logs(const model::Config& config);

@@ -144,6 +144,8 @@ PreflightReport run_preflight(const config::Loaded& loaded, const Options& optio
         out.warnings.push_back({path, 0, 0, *warning});
     for (auto& warning : preflight::host_warnings(*loaded.config, facts, path))
         out.warnings.push_back(std::move(warning));
+    for (const auto& sentence : refused_writes(loaded, options.log_dir))
+        out.warnings.push_back({path, 0, 0, sentence});
     for (const auto& fault : refused_paths(loaded, path, options.state_dir))
         out.obstacles.push_back({path, 0, 0, fault.sentence});
     const auto ways = preflight::ways_of(*loaded.config);

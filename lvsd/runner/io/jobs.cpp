@@ -123,6 +123,8 @@ void set_environment(const Command& command) {
     // If only root can change these paths, they are still the same when the kernel walks them again.
     if (geteuid() == 0 && !command.user.empty()) {
         const auto allowed = check_root_may_run(command.argv);
+        // A script on a dead mount fails, as it does for other users. Only a refusal leaves the last result.
+        if (!allowed && !is_refusal(allowed.error())) give_up(files, allowed.error().code.value());
         if (!allowed) {
             static_cast<void>(write_all(Fd(STDERR_FILENO), to_string(allowed.error())));
             give_up(files, kRefused);

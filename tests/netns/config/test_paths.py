@@ -152,3 +152,29 @@ def test_a_program_that_becomes_unsafe_stops_and_the_master_stays(directory, nod
 
     shutil.chown(program, "root")
     wait_for(lambda: not director.evidence("driver"), DEADLINE, "the alert ends")
+
+
+def test_a_program_that_the_kernel_cannot_reach_fails(directory, node):  # noqa: F811
+    """A loop of links stands for a dead mount."""
+    program = directory / "ready"
+    program.symlink_to("/bin/true")
+    tracker = f'[tracker.ready]\nscript = ["{program}"]\nuser = "root"\ninterval = "100ms"\ntimeout = "20s"\n'
+    director = Member(node, routers.config(150, extra='track = ["ready"]', more=tracker)).start()
+    director.wait_routers("master")
+
+    (directory / "loop").symlink_to(program)
+    (directory / "loop").replace(program)
+    director.wait_routers("fault")
+
+
+def test_check_names_the_folders_of_root_on_the_volume_of_a_user(directory, node):  # noqa: F811
+    folder = directory / "volume/lvsd"
+    folder.mkdir(parents=True)
+    (folder / "lvsd.toml").touch()
+    check = ["lvsd", "--check", "--config", folder / "lvsd.toml", "--log-dir", folder]
+    assert "will not write" not in node.run(check).stderr
+
+    shutil.chown(folder.parent, "daemon")
+    warnings = node.run(check).stderr
+    assert f"will not write {folder}/lvsd.toml" in warnings
+    assert f"will not write {folder}/access.log" in warnings

@@ -137,6 +137,18 @@ def test_an_archive_in_the_folder_of_a_user_belongs_to_root(disk, tmp_path):
     disk.lvsctl("restore")
 
 
+def test_the_read_only_folder_of_a_user_comes_back(disk):
+    program = disk.root / "bin/notify"
+    shutil.chown(program.parent, "nobody")
+    program.parent.chmod(0o555)
+    said = disk.lvsctl("backup", "--config", disk.root / "etc/lvsd.toml", "--state-dir", disk.root / "state")
+    assert f"fails if it must replace {program}" in said
+
+    shutil.rmtree(disk.root)
+    assert f"{program.parent} is now writable for its owner" in disk.lvsctl("restore")
+    assert program.read_text() == "#!/bin/sh\n"
+
+
 def test_a_large_program_comes_back(disk):
     program, text = disk.root / "bin/notify", b"#!/bin/sh\n" + bytes(40 << 20)
     program.write_bytes(text)

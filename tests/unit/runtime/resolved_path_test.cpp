@@ -167,6 +167,20 @@ TEST_F(PathRule, APatternListsNoFolderThatTheUserCannotList) {
     EXPECT_THAT(paths_matching(top_ / "r*/b/f*"), testing::ElementsAre((top_ / "root/b/file").string()));
 }
 
+TEST_F(PathRule, OnlyAMissingFolderHasNoMatches) {
+    EXPECT_THAT(paths_matching(top_ / "absent/*"), testing::IsEmpty());
+    EXPECT_THAT(paths_matching(top_ / "root/b/file/*"), testing::IsEmpty());
+
+    fs::create_symlink("broken", top_ / "broken");
+    const auto matches = paths_matching(top_ / "broken/*");
+    ASSERT_EQ(matches.size(), 1U);
+    EXPECT_EQ(read_path(matches.front()).error().code, std::errc::too_many_symbolic_link_levels);
+}
+
+TEST_F(PathRule, TheRootOfAProcessIsNotTakenForOurs) {
+    EXPECT_FALSE(read_path("/proc/self/root/etc/passwd"));
+}
+
 TEST_F(PathRule, UsualPlacesWork) {
     folder("live", {.mode = 0700});
     fs::create_symlink("../root/b/file", top_ / "live/privkey.pem");
@@ -212,6 +226,15 @@ TEST(CodeFiles, AreProgramsAndScriptsButNoData) {
 
     for (const auto& argv : Commands{{"/app/x"},
                                      {"/wrapped"},
+                                     {"/usr/bin/perl", "-Mlocale", "/app/x"},
+                                     {"/usr/bin/python3", "-E", "/app/x"},
+                                     {"/usr/bin/env", "-C", "/srv", "/app/x"},
+                                     {"/usr/bin/env", "-S", "/bin/sh /app/x"},
+                                     {"/usr/bin/flock", "/run/lock/a", "-c", "/app/x now"},
+                                     {"/usr/bin/ionice", "-c", "3", "/app/x"},
+                                     {"/bin/sh", "-c", "/app/x>/dev/null"},
+                                     {"/bin/sh", "-c", "2> /dev/null /app/x"},
+                                     {"/bin/sh", "-c", "/bin/sh </app/x"},
                                      {"/bin/sh", "app/x"},
                                      {"/usr/bin/perl", "-Mstrict", "-I", "/lib", "/app/x"},
                                      {"/usr/bin/env", "-u", "http_proxy", "/app/x"},
@@ -229,6 +252,11 @@ TEST(CodeFiles, AreProgramsAndScriptsButNoData) {
                                      {"/usr/bin/flock", "/app/x", "/script"},
                                      {"/bin/sh", "-c", "if test -f \\\n /app/x; then :; fi"},
                                      {"/usr/bin/python3", "-c", "pass", "/app/x"},
+                                     {"/usr/bin/python3", "-uc", "pass", "/app/x"},
+                                     {"/usr/bin/perl", "-lnE", "exit", "/app/x"},
+                                     {"/usr/bin/env", "-C", "/app/x", "/script"},
+                                     {"/bin/sh", "-c", "read state </app/x; >/app/x"},
+                                     {"/bin/bash", "-c", "test $(</app/x) = up"},
                                      {"/bin/sh", "-c", "grep -q up /app/x; echo a >> /app/x"},
                                      {"/bin/sh", "-c", "cat $(pwd)/app/x"},
                                      {"/bin/sh", "-c", "echo $(date) /app/x"},
