@@ -32,9 +32,21 @@ bool may_use_full_nat(const model::VirtualService& service) {
     return out;
 }
 
+// Policies between two hosts often name only their fixed addresses. Packets from a VIP would then leave in plain text.
+bool bypasses_ipsec(const Path& path, const IpAddress& source) {
+    const auto is_protected = [&path](const IpAddress& address) {
+        const auto covers = [&address](const Prefix& network) { return contains(network, address); };
+        return std::ranges::any_of(path.protected_sources, covers);
+    };
+    return is_protected(path.source) && !is_protected(source);
+}
+
 // The rules 2 to 4 of full_nat.hpp.
 std::optional<IpAddress> choose_source(const model::VirtualService& service, const IpAddress& server, const Path* path,
-                                       const std::vector<model::VirtualAddress>& moving) {
+                                       std::vector<model::VirtualAddress> moving) {
+    if (path != nullptr)
+        std::erase_if(moving, [path](const Prefix& each) { return bypasses_ipsec(*path, each.address); });
+
     const auto* address = std::get_if<Endpoint>(&service.match);
     const auto is_own = [address](const Prefix& each) {
         return address != nullptr && each.address == address->address;

@@ -15,6 +15,7 @@
 //   3. the service's virtual address, if a router leads to the server. A server on a link of the director would answer
 //      that address through its own gateway, and may have none;
 //   4. the fixed address from which the director reaches the server.
+// 2 and 3 skip an address that IPsec does not protect, if it protects the fixed one.
 // The kernel's module skips 2 and 3. Its directors do not know each other's ports, so they must not share an address.
 // With our module, directors that are all active share `source_addresses`, and announce them like the service.
 #pragma once
@@ -32,9 +33,10 @@ namespace lvs::director {
 
 struct Path {  // how the director reaches a server
     std::string interface;
-    std::optional<IpAddress> gateway;  // absent: the server is on the link, or on this host
-    IpAddress source;                  // the address that the kernel would send from
-    std::uint8_t link_length = 0;      // the prefix length of the network that has the gateway, or else the server
+    std::optional<IpAddress> gateway;      // absent: the server is on the link, or on this host
+    IpAddress source;                      // the address that the kernel would send from
+    std::uint8_t link_length = 0;          // the prefix length of the network that has the gateway, or else the server
+    std::set<Prefix> protected_sources{};  // IPsec protects the packets from these networks to the server
     friend bool operator==(const Path&, const Path&) = default;
 };
 

@@ -7,6 +7,8 @@
 
 #include <linux/xfrm.h>
 
+#include <cstring>
+
 #include "lvsd/runtime/netlink.hpp"
 
 namespace lvs::preflight {
@@ -26,7 +28,34 @@ bool has_ipsec_policies() {
     return counts.incnt != 0 || counts.outcnt != 0;
 }
 
+Prefix prefix_of(const xfrm_address_t& address, std::uint8_t length, std::uint16_t family) {
+    const std::size_t size = family == AF_INET ? sizeof address.a4 : sizeof address.a6;
+    return {IpAddress::from_bytes({address.in6.s6_addr, size}), length};
+}
+
 }  // namespace
+
+std::vector<IpsecSelector> read_protected_traffic() {
+    netlink::Socket socket;
+    if (!socket.open({.protocol = NETLINK_XFRM})) return {};
+
+    std::vector<IpsecSelector> selectors;
+    const auto on_policy = [&selectors](nlmsghdr& answer) {
+        xfrm_userpolicy_info policy{};
+        const bool has_transform = nlmsg_find_attr(&answer, sizeof policy, XFRMA_TMPL) != nullptr;
+        if (!has_transform) return;
+
+        std::memcpy(&policy, nlmsg_data(&answer), sizeof policy);
+        if (policy.dir != XFRM_POLICY_OUT) return;
+
+        const auto& selector = policy.sel;
+        selectors.push_back({.source = prefix_of(selector.saddr, selector.prefixlen_s, selector.family),
+                             .destination = prefix_of(selector.daddr, selector.prefixlen_d, selector.family)});
+    };
+    const auto request = netlink::make_message(XFRM_MSG_GETPOLICY, NLM_F_DUMP, xfrm_userpolicy_id{});
+    socket.request(netlink::bytes_of(request), on_policy);
+    return selectors;
+}
 
 std::optional<std::string> ipsec_warning(const model::Config& config, const HostFacts& facts) {
     if (facts.has_our_module || !config.uses(model::Planes::ipvs) || !has_ipsec_policies()) return std::nullopt;

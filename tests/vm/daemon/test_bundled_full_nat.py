@@ -43,6 +43,21 @@ def test_an_alert_says_that_ipsec_drops_the_packets(make_cluster, serve):
             wait_for(lambda: not alert_after_a_query(), 60, "its end")
 
 
+def test_the_source_is_an_address_that_ipsec_protects(make_cluster, serve):
+    cluster = make_cluster(shared.site())
+    serve(cluster["s3"])
+    from_vip = ipsec.Leg(cluster["d1"], VIP, cluster["s3"], "192.0.2.13")
+    from_fixed = from_vip._replace(address=cluster["d1"].address(4))
+
+    with ipsec.protected(from_fixed), ipsec.no_plain_packets(from_vip):
+        director = shared.master(cluster["d1"], shared.router() + shared.service("dns", f"{VIP}:53", "192.0.2.13:7", 'protocol = "udp"'))
+        with shared.connect(cluster["c1"], VIP, 53, socket.SOCK_DGRAM) as session:
+            session.send(b"?")
+            assert session.recv(100)
+
+    wait_for(lambda: director.status()["services"][0]["full_nat"]["sources"] == [VIP], 30, "without the policy, the VIP is the source")
+
+
 def test_sessions_outlive_a_director_and_its_return(make_cluster, serve):
     cluster = make_cluster(shared.site(directors=2))
     for name in ("d1", "d2"):

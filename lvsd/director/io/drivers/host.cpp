@@ -9,6 +9,7 @@
 #include "ipvs/io/direct.hpp"
 #include "lvsd/model/late_binding.hpp"
 #include "lvsd/preflight/io/host_facts.hpp"
+#include "lvsd/preflight/io/ipsec.hpp"
 #include "lvsd/runtime/route.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
@@ -46,17 +47,29 @@ void detect_module(FullNatFacts& facts) {
     facts.has_idle_timeout = version >= 3;
 }
 
+std::optional<Path> read_path_to(const IpAddress& server, std::span<const preflight::IpsecSelector> protected_traffic) {
+    auto hop = next_hop_to(server);
+    if (!hop) return std::nullopt;
+
+    Path path{std::move(hop->interface), hop->gateway, hop->source, hop->link_length};
+    for (const auto& selector : protected_traffic)
+        if (contains(selector.destination, server)) path.protected_sources.insert(selector.source);
+    return path;
+}
+
 // Asks for the servers without a path, and for a few of the others in turn.
 void read_paths(std::map<IpAddress, Path>& paths, const std::set<IpAddress>& servers, std::size_t round) {
     constexpr std::size_t kAtOnce = 32;
     const auto rounds = servers.size() / kAtOnce + 1;
     if (std::ranges::none_of(servers, &IpAddress::is_unspecified))  // a host name may stand for any of them
         std::erase_if(paths, [&servers](const auto& entry) { return !servers.contains(entry.first); });
+    if (servers.empty()) return;
+
+    const auto protected_traffic = preflight::read_protected_traffic();
     for (std::size_t i = 0; const auto& server : servers) {
         const bool has_turn = i++ % rounds == round % rounds;
         if (server.is_unspecified() || (!has_turn && paths.contains(server))) continue;
-        if (auto hop = next_hop_to(server))
-            paths[server] = {std::move(hop->interface), hop->gateway, hop->source, hop->link_length};
+        if (auto path = read_path_to(server, protected_traffic)) paths[server] = std::move(*path);
     }
 }
 
