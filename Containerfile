@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# The image of lvsd: `podman build -t lvsd .` or `docker build -t lvsd -f Containerfile .`; see etc/doc/containers.md.
+# The image of lvsd: `podman build -t lvsd .` or `docker build -t lvsd -f Containerfile .`; see docs/containers.md.
 ARG BASE=docker.io/library/debian:12-slim
 
 FROM $BASE AS build

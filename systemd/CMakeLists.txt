@@ -94,5 +94,5 @@ if(TARGET lvsd-snmp)
 endif()
 
 if(CMAKE_INSTALL_PREFIX STREQUAL "/usr")
-    add_subdirectory(packages)
+    add_subdirectory(${PROJECT_SOURCE_DIR}/packaging ${PROJECT_BINARY_DIR}/packaging)
 endif()

@@ -42,7 +42,7 @@ def microseconds(node, pid: int, url: str, count: int) -> float:
 
 def measure(cluster) -> list[dict]:
     node, folder = cluster["d1"], cluster.directory
-    text = b"".join(path.read_bytes() for path in sorted((TESTS.parent / "etc/doc").glob("*.md")))
+    text = b"".join(path.read_bytes() for path in sorted((TESTS.parent / "docs").glob("*.md")))
     for name, settings in (("server", f"server {{ listen 80; root {folder}; }}"), ("proxy", PROXY)):
         (folder / name).write_text(NGINX.format(folder / name, settings))
         node.start(name, ["nginx", "-c", folder / name])

@@ -25,7 +25,7 @@ def load(name: str, outside: str = "eth0", inside: str = "eth1", servers: str = 
         run((TESTS / "firewalls/ufw.ipv6").read_text(), "ip6tables-nft-restore")
         return
     if name == "guide":
-        text = re.search(r"```nft\n#.*?\n(.*?)```", (TESTS.parent / "etc/doc/nat.md").read_text(), re.S)[1]
+        text = re.search(r"```nft\n#.*?\n(.*?)```", (TESTS.parent / "docs/nat.md").read_text(), re.S)[1]
         table = re.search(r"^table (\S+ \S+)", text, re.M)[1]
         text, chain = text + f"add rule {table} input udp dport 80 accept\n", f"{table} forward"
     else:

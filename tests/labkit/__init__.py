@@ -39,7 +39,7 @@ It needs only Python's standard library, except for terminal.py and the client o
         terminal.py           what a person sees of a program; it needs pyte
     Tests and measurements
         runner/               `tests/lab test`
-        guides/               carries out the guides of etc/doc
+        guides/               carries out the guides of docs
         fixtures.py           what tests have at hand
         loading.py            Python files outside of packages
         bench/                `tests/lab bench`, and the page of its results

@@ -202,7 +202,7 @@ class NodeHandle:
             self.run(["sh", "-ec", "modprobe ip6_tunnel; ip link set ip6tnl0 up"])
 
     def add_host_route(self, server: str) -> None:
-        """etc/doc/dr.md asks for it before a change to direct routing with the kernel's own module."""
+        """docs/dr.md asks for it before a change to direct routing with the kernel's own module."""
         self.run(["ip", "route", "add", server, "via", server, "dev", "eth0", "onlink"])
 
     def addresses(self) -> set[str]:

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A reader finds the guide, and it is written for readers.
 
-etc/doc/README.md links every page of etc/doc. Each search word is in a line of it that links a page with this word. The links
+docs/README.md links every page of docs. Each search word is in a line of it that links a page with this word. The links
 of the README and the guides lead to files and headings that exist. These pages have nothing of UNWANTED.
 
   guides.py [--self-test]
@@ -13,7 +13,7 @@ import sys
 
 from common import ROOT, expect, files, finish, read
 
-FOLDER = "etc/doc/"
+FOLDER = "docs/"
 INDEX = FOLDER + "README.md"
 UNWANTED = {
     r"\A(?:(?!## ).*\n)*## Limits": "begin with the result, and put the limits last",
@@ -57,7 +57,7 @@ def check(pages: dict[str, str], words: tuple[str, ...]) -> list[str]:
 
 def self_test() -> int:
     guide = "# A VIP\n\nSee [below](#1-set-it-up-nat).\n\n## 1. Set it up (NAT)\n```sh\nls\n```\n## Limits\n"
-    good = {"README.md": "[guides](etc/doc/README.md)", INDEX: "| a VIP | [here](a.md) |\n", "etc/doc/a.md": guide}
+    good = {"README.md": "[guides](docs/README.md)", INDEX: "| a VIP | [here](a.md) |\n", "docs/a.md": guide}
 
     def changed(old: str, new: str) -> list[str]:
         return check({name: text.replace(old, new) for name, text in good.items()}, ("VIP",))
@@ -66,11 +66,11 @@ def self_test() -> int:
     expect("limits come first", changed("See", "## Limits\nSee"), "a.md", "limits last")
     expect("a hidden machine", changed("```sh", "```sh d1"), "a.md", "renderer")
     expect("an assertion", changed("ls\n", "ls | grep x\n"), "a.md", "assertions")
-    expect("a dead link", changed("(etc/doc/README.md)", "(gone.md)"), "there is no gone.md")
+    expect("a dead link", changed("(docs/README.md)", "(gone.md)"), "there is no gone.md")
     expect("the guide lacks the word", changed("# A VIP", "# An address"), "VIP")
     expect("the index lacks the word", changed("| a VIP", "| an address"), "VIP")
     expect("a heading has changed", changed("(NAT)", ""), "no section #1-set-it-up-nat")
-    expect("a guide is not listed", check(good | {"etc/doc/b.md": guide}, ("VIP",)), "no link to etc/doc/b.md")
+    expect("a guide is not listed", check(good | {"docs/b.md": guide}, ("VIP",)), "no link to docs/b.md")
     print("every planted problem was found")
     return 0
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Debian's Ansible runs the role in etc/ansible with the files of etc/doc/ansible.md. It reaches four containers with systemd
+"""Debian's Ansible runs the role in etc/ansible with the files of docs/ansible.md. It reaches four containers with systemd
 over SSH, and installs the real package. The tests are the steps of one story, so each needs the first one.
 
 Stand-ins: the containers share this machine's kernel, so the service uses the TCP proxy and not IPVS. They reach no mirror, so

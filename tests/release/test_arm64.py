@@ -39,7 +39,7 @@ def in_machine(*words) -> list:
 
 def test_the_programs_build_and_start():
     run("build", arm64.building(*WHAT_RUNS))
-    script = "uname -m; lvsd --check --config etc/doc/first.toml; lvsctl --help"
+    script = "uname -m; lvsd --check --config docs/first.toml; lvsctl --help"
     output = run("start", in_machine("--", "sh", "-ec", script))
     assert "aarch64" in output and "Usage: " in output
 

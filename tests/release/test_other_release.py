@@ -14,7 +14,7 @@ LAB = {"size": "long", "beside": True}
 SCRIPT = """
 cmake --preset release -B build/plain -DCMAKE_BUILD_TYPE=None
 cmake --build build/plain --target lvsd-all -j "$(nproc)"
-build/plain/bin/lvsd --check --config etc/doc/first.toml
+build/plain/bin/lvsd --check --config docs/first.toml
 build/plain/bin/lvsctl --help
 """
 

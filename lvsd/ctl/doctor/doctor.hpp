@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // lvsctl doctor: lists the faults of this director, each with its evidence and a command that fixes it. It covers the
-// symptoms in etc/doc/troubleshooting.md, using the alerts in the state, a check of the machine, and a comparison of
+// symptoms in docs/troubleshooting.md, using the alerts in the state, a check of the machine, and a comparison of
 // two snapshots. Pure; doctor_command.cpp gathers the facts. Private to lvs_ctl.
 #pragma once
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // HAProxy knows no roles. Its users say "the one server that takes writes" with a check that only the primary passes,
-// with `stick on dst`, or with `backup`. These become the services of etc/doc/databases.md.
+// with `stick on dst`, or with `backup`. These become the services of docs/databases.md.
 #include <algorithm>
 
 #include "lvsd/import/haproxy/haproxy.hpp"

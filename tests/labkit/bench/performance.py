@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""`lab bench NAME --record`: puts results into etc/doc/performance.json, and writes the page and its chart from that file.
+"""`lab bench NAME --record`: puts results into docs/performance.json, and writes the page and its chart from that file.
 
 The file has for each benchmark its rows by name. A row has the cells of the benchmark and the day of the run.
 The words of the page are in performance.md.in. The README's figures are written, too.
@@ -17,7 +17,7 @@ from .. import releases, workshop
 from ..machine import kernels
 from ..paths import ROOT
 
-RECORD, PAGE, CHART = (ROOT / f"etc/doc/performance.{ending}" for ending in ("json", "md", "svg"))
+RECORD, PAGE, CHART = (ROOT / f"docs/performance.{ending}" for ending in ("json", "md", "svg"))
 README, TEMPLATE = ROOT / "README.md", Path(__file__).with_name("performance.md.in")
 PROXIES = ("lvsd/12", "HAProxy/12", "nginx/12", "lvsd/13", "HAProxy/13", "nginx/13")
 SHORT, VISIT, IDLE = "whole TCP, 10 packets, NAT", "whole: an HTTPS visit", "memory: an idle HTTP/2 connection"

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 
 from ..paths import ROOT
 
-FOLDER = ROOT / "etc/doc"
+FOLDER = ROOT / "docs"
 BLOCK = re.compile(r"^```(\w*)\n(.*?)^```$", re.M | re.S)
 FILE = re.compile(r"# (\S+) on (.+)\n")
 COMMANDS = re.compile(r"^# On (.+?)(, after a moment)?(?:: .*)?\n", re.M)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Carries out etc/doc/databases.md with PostgreSQL under Patroni, Redis and Galera. This machine needs no IPVS,
+"""Carries out docs/databases.md with PostgreSQL under Patroni, Redis and Galera. This machine needs no IPVS,
 so the services get the other method that the guide names."""
 
 from pathlib import Path

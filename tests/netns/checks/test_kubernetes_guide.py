@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Carries out etc/doc/kubernetes.md. Debian has no kube-apiserver, so nginx stands in for it: it speaks TLS on port 6443,
+"""Carries out docs/kubernetes.md. Debian has no kube-apiserver, so nginx stands in for it: it speaks TLS on port 6443,
 answers /readyz, and names its node. kubeadm does not run."""
 
 import socket

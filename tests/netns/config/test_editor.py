@@ -16,7 +16,7 @@ from labkit.paths import ROOT, bin_dir
 
 LVSD = bin_dir() / "lvsd"
 FENCED = re.compile(r"^```toml[^\n]*\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-GOOD = (ROOT / "etc/doc/first.toml").read_text()
+GOOD = (ROOT / "docs/first.toml").read_text()
 WRONG = 'virtual_ruoter.web = { interface = "eth0", vrid = 51, addresses = ["192.0.2.10/24"] }\n'
 
 
@@ -33,9 +33,9 @@ def schema():
 
 def configurations():
     """(name, text) of every configuration that is shown to anybody."""
-    for name in ("etc/lvsd.toml", "etc/start.toml", "etc/doc/first.toml"):
+    for name in ("etc/lvsd.toml", "etc/start.toml", "docs/first.toml"):
         yield name, (ROOT / name).read_text()
-    for guide in (ROOT / "README.md", *sorted((ROOT / "etc/doc").glob("*.md"))):
+    for guide in (ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))):
         for number, text in enumerate(FENCED.findall(guide.read_text()), 1):
             yield f"{guide.name}, {number}", text
     example = (ROOT / "etc/lvsd.toml").read_text()

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Imported configurations beside Debian's keepalived: the same master, the same priorities, the same programs with the
-same arguments; and the move of a pair as etc/doc/from-keepalived.md and from-haproxy.md describe it."""
+same arguments; and the move of a pair as docs/from-keepalived.md and from-haproxy.md describe it."""
 
 import os
 import re

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Carries out etc/doc/backup.md, and restores an old archive beside a healthy director."""
+"""Carries out docs/backup.md, and restores an old archive beside a healthy director."""
 
 import json
 import threading

@@ -42,7 +42,7 @@ def test_the_readme_has_the_recorded_figures():
     readme, found = performance.README.read_text().replace("**", ""), performance.results(KNOWN)
     for name, title in performance.HEADLINES.items():
         assert f"| {title} | {found[name].ours:,} | {found[name].theirs:,} |" in readme
-    drawn = ElementTree.parse(ROOT / "etc/doc/demo.svg").iter("{http://www.w3.org/2000/svg}text")
+    drawn = ElementTree.parse(ROOT / "docs/demo.svg").iter("{http://www.w3.org/2000/svg}text")
     row = rows("\n".join("".join(line.itertext()).rstrip() for line in drawn))["the master loses power"]
     assert f"| {sum(row[1:3])} of 10 | {sum(row[5:7])} of 10 |" in readme
 

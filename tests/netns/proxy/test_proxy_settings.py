@@ -242,7 +242,7 @@ def test_certbot_gets_a_certificate(cluster):
     node.start("pebble", ["pebble", "-config", folder / "pebble.json", "-dnsserver", "127.0.0.1:8053"],
                env={"PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "0"})
     wait_for(lambda: node.run(["curl", "-sk", "https://localhost:14000/dir"]), 60, "the authority answers")
-    guide = (Path(__file__).parents[3] / "etc/doc/layer7.md").read_text()
+    guide = (Path(__file__).parents[3] / "docs/layer7.md").read_text()
     command = re.search(r"^certbot .*", guide, re.MULTILINE)[0].replace("/var/lib", str(folder)).replace("/etc/lvsd", str(folder))
     node.run(["sh", "-c", f"{command} -n --agree-tos --register-unsafely-without-email --server https://localhost:14000/dir " +
               " ".join(f"--{kind}-dir {folder}/certbot-{kind}" for kind in ("config", "work", "logs"))],

@@ -98,7 +98,7 @@ def test_lvsd_sends_by_smtp_and_logs_a_failure(make_cluster, readable_program):
     node = make_cluster(ALONE)["d1"]
     server = node.start("smtp", ["python3", "-c", SMTP_SERVER])
     wait_for(lambda: "ready" in server.output(), 30, "the SMTP server listens")
-    notify = (ROOT / "etc/doc/mail.md").read_text().split("```")[1].partition("\n")[2]
+    notify = (ROOT / "docs/mail.md").read_text().split("```")[1].partition("\n")[2]
     notify = notify.replace("/usr/libexec/lvsd/mail-notify", str(readable_program))
     notify = notify.replace('"127.0.0.1"', '"[::1]:2525", "--helo", "lb"').replace('"admin@', '"gone", "admin@')
     director = Director(node, notify + f"""

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The page as an operator meets it: inside Cockpit's shell after a login, and on the listener of the metrics.
 
-The pictures are in build/test-logs/page afterwards. 1366-light.png is etc/doc/cockpit.png.
+The pictures are in build/test-logs/page afterwards. 1366-light.png is docs/cockpit.png.
 """
 
 import json

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The interfaces that etc/doc/stability.md promises. tests/stable has a line for each fact of them. A test fails if a fact is no
+"""The interfaces that docs/stability.md promises. tests/stable has a line for each fact of them. A test fails if a fact is no
 longer true, and passes if there are more. With LVSD_RECORD=1 it adds the new facts to its file; do that for a release."""
 
 import json

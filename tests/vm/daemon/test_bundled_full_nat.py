@@ -103,7 +103,7 @@ def test_sessions_outlive_a_director_and_its_return(make_cluster, serve):
 def test_doctor_names_the_rule_for_the_responses_and_the_fast_path_stays(make_cluster, serve):
     cluster = make_cluster(shared.site())
     serve(cluster["s1"])
-    rules = (ROOT / "etc/doc/nat.md").read_text().partition("/etc/lvsd/firewall.nft on d1 and d2\n")[2].partition("```")[0]
+    rules = (ROOT / "docs/nat.md").read_text().partition("/etc/lvsd/firewall.nft on d1 and d2\n")[2].partition("```")[0]
     cluster["d1"].run(["nft", rules])
     director = shared.master(cluster["d1"], shared.router() + shared.service("web", f"{VIP}:80", "10.0.0.11:7"))
 

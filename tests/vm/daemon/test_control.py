@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The control plane under rough hands: ipvsadm as a vandal, SIGKILL at every step, a full and a read-only disk, modules
-that come and go, reloads under way all the time. These tests show the promises of etc/doc/operations.md."""
+that come and go, reloads under way all the time. These tests show the promises of docs/operations.md."""
 
 import json
 import os

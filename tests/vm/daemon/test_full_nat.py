@@ -139,7 +139,7 @@ def test_the_five_lines_work_and_nat_says_why_it_does_not(make_cluster):
     cluster = make_cluster(site())
     for name in ("s1", "s2"):
         cluster[name].serve("web", "0.0.0.0:80")
-    five = (ROOT / "etc/doc/first.toml").read_text()
+    five = (ROOT / "docs/first.toml").read_text()
     cluster["d1"].sysctl({"net.ipv4.ip_forward": 1})
     director = master(cluster["d1"], five.replace('"fullnat"', '"nat"'))
     director.wait_servers("web", {"10.0.0.11:80": "up", "10.0.0.12:80": "up"})

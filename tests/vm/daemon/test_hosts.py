@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Directors with a life of their own (etc/doc/hosts.md). test_bundled_hosts.py runs these tests on our module, and adds more."""
+"""Directors with a life of their own (docs/hosts.md). test_bundled_hosts.py runs these tests on our module, and adds more."""
 
 import socket
 from pathlib import Path

@@ -116,7 +116,7 @@ def test_the_same_over_ipv6(cluster):
 
 @pytest.mark.parametrize("version", [4, 6])
 def test_a_change_to_direct_routing_with_an_open_connection(cluster, version):
-    """With the kernel's own module it needs the steps of etc/doc/dr.md."""
+    """With the kernel's own module it needs the steps of docs/dr.md."""
     d1, s1, vip = cluster["d1"], cluster["s1"], VIP if version == 4 else VIP6
     s1.accept_tunnels(version)
     direct = config(cluster, ["s1"], version).replace("fall = 2", "fall = 50")

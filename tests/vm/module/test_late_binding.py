@@ -28,7 +28,7 @@ from labkit.waiting import wait_for
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 
 wire = load(TESTS / "kmod/vm/wire.py")
-GUIDE = ROOT / "etc/doc/late-binding.md"
+GUIDE = ROOT / "docs/late-binding.md"
 FIN, SYN, RST, ACK, ECE, CWR = 1, 2, 4, 16, 64, 128
 ETH_P_IP, ETH_P_ALL = 0x800, 3
 GHOST = "10.77.0.77"  # a client without a TCP stack

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# The guide is etc/doc/ansible.md.
+# The guide is docs/ansible.md.
 
 # The template of /etc/lvsd/lvsd.toml. It must give the same file for all directors.
 lvsd_config: lvsd.toml

@@ -9,7 +9,7 @@ function(link_portable name output)
     execute_process(COMMAND ${LVSD_NINJA} -t commands -s bin/${name} WORKING_DIRECTORY ${LVSD_BUILD}
         OUTPUT_VARIABLE command COMMAND_ERROR_IS_FATAL ANY)
     string(REGEX REPLACE " (-l|/[^ ]*/lib)(boost_[a-z]+|protobuf-lite|ncursesw|tinfo)([.]so[.0-9]*)?" " -l:lib\\2.a" command "${command}")
-    string(REGEX REPLACE " /[^ ]*/libfmt[.]so[.0-9]*" " systemd/packages/portable/libportable_missing.a" command "${command}")
+    string(REGEX REPLACE " /[^ ]*/libfmt[.]so[.0-9]*" " packaging/portable/libportable_missing.a" command "${command}")
     set(options "-s -static-libstdc++ -Wl,--as-needed,--gc-sections,--exclude-libs,ALL,--wrap=arc4random")
     string(REPLACE " -o bin/${name} " " -o '${output}' ${options} " command "${command}")
     execute_process(COMMAND sh -c "${command}" WORKING_DIRECTORY ${LVSD_BUILD} COMMAND_ERROR_IS_FATAL ANY)

@@ -33,7 +33,7 @@ endforeach()
 
 # Only the package brings a configuration file: an installation by hand must not overwrite one.
 file(WRITE ${DOCS}/lvsd/conffiles "/etc/lvsd/lvsd.toml\n/etc/logrotate.d/lvsd\n")
-install(FILES ../lvsd.logrotate DESTINATION /etc/logrotate.d RENAME lvsd COMPONENT lvsd EXCLUDE_FROM_ALL)
+install(FILES ../systemd/lvsd.logrotate DESTINATION /etc/logrotate.d RENAME lvsd COMPONENT lvsd EXCLUDE_FROM_ALL)
 install(FILES ${PROJECT_SOURCE_DIR}/etc/start.toml DESTINATION /etc/lvsd RENAME lvsd.toml
     COMPONENT lvsd EXCLUDE_FROM_ALL)
 

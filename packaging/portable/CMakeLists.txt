@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# The target `portable-packages`: each Debian package again, as a .deb for Ubuntu and an .rpm for RHEL (etc/doc/distributions.md).
+# The target `portable-packages`: each Debian package again, as a .deb for Ubuntu and an .rpm for RHEL (docs/distributions.md).
 # Build it on Debian 12, because a later glibc gives the programs symbols that RHEL 9 lacks.
 #
 # Nothing is compiled twice, and no file or package is listed twice:
