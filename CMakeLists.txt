@@ -181,7 +181,7 @@ lvs_use_pch(lvsd lvsd-checker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link vrr
     check-bench engine_bench lvsd-acme lvsd-witness witness_client lvsd-dbchecker lvsd-metrics)
 if(LVSD_SANITIZE)
     # No test runs these under the sanitizers. They are built when they are named.
-    set_target_properties(lvsd lvsctl lvs_ctl_new lvsd-proxy lvsd-link lvsd-acme lvsd-witness lvsd-import lab-load
+    set_target_properties(lvsd lvsctl lvsd-proxy lvsd-link lvsd-acme lvsd-witness lvsd-import lab-load
         lvsd-backup lvsd-metrics PROPERTIES EXCLUDE_FROM_ALL ON)
 else()
     add_subdirectory(systemd)

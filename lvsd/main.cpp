@@ -12,6 +12,7 @@
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
+#include <set>
 
 #include <boost/json/serialize.hpp>
 #include "checkers/checkers.hpp"
@@ -20,8 +21,11 @@
 #include "lvsd/config/config.hpp"
 #include "lvsd/dbus/io/dbus.hpp"
 #include "lvsd/director/io/run.hpp"
+#include "lvsd/run/io/command.hpp"
 #include "lvsd/runtime/exec_words.hpp"
 #include "lvsd/runtime/runtime.hpp"
+#include "lvsd/runtime/usage.hpp"
+#include "lvsd/state/alert_reference.hpp"
 #include "lvsd/state/state.hpp"
 #include "lvsd/warden/io/process.hpp"
 
@@ -46,6 +50,8 @@ struct Arguments {
     std::string import_host;
     bool json = false;
     std::string log_level = "info";
+    lvs::run::Request run_request;
+    bool print_run_config = false;
 };
 
 // Finds a helper such as lvsd-checker: beside lvsd in a build tree, in `folder` once installed.
@@ -72,7 +78,7 @@ lvs::Level parse_level(const std::string& name) {
 
 void declare(CLI::App& cli, Arguments& arguments) {
     auto& options = arguments.options;
-    cli.add_option("--config", options.config_path, "configuration file")->capture_default_str();
+    cli.add_option("-c,--config", options.config_path, "configuration file")->capture_default_str();
     cli.add_option("--name", options.name, "the name of this director, for [director.NAME]; default: the host name")
         ->type_name("NAME");
     auto* check = cli.add_flag("--check", arguments.check, "check the configuration and exit: 0 valid, 1 invalid");
@@ -117,6 +123,43 @@ void declare(CLI::App& cli, Arguments& arguments) {
         ->check(CLI::IsMember({"error", "warning", "notice", "info", "debug"}))
         ->capture_default_str();
     cli.set_version_flag("--version", "lvsd " LVSD_VERSION);
+    cli.footer(
+        "Examples:\n"
+        "  lvsd run :8080 localhost:8001 localhost:8002\n"
+        "  lvsd -c lvsd.toml");
+}
+
+CLI::App& declare_run(CLI::App& cli, Arguments& arguments) {
+    auto& request = arguments.run_request;
+    auto& command = *cli.add_subcommand("run", "balance one TCP service without a file, until Ctrl-C");
+    command.add_option("ADDRESS", request.address, "where clients connect: :PORT or ADDRESS:PORT")->required();
+    command.add_option("SERVER", request.servers, "the servers, each as HOST:PORT")->required();
+    command
+        .add_option("--http-check", request.http_check,
+                    "check the servers with a GET of this path; default: only connect")
+        ->type_name("PATH");
+
+    auto* vip = command.add_option("--vip", request.vip, "share this address with other directors by VRRP; needs root")
+                    ->type_name("ADDRESS/LENGTH");
+    command.add_option("--interface", request.interface, "default: the one on the network of the VIP")
+        ->type_name("NAME")
+        ->needs(vip);
+    command.add_option("--vrid", request.vrid, "1 to 255, unused on that network; default: the last byte of the VIP")
+        ->needs(vip);
+    command.add_flag("--force", request.force, "take the VIP even if another host has it")->needs(vip);
+    command.add_flag("--print", arguments.print_run_config, "print the lvsd.toml and exit");
+
+    // These options of the daemon may also follow the command. The others make no sense with it.
+    const std::set<std::string> shared{"--help", "--name", "--socket", "--log-level"};
+    command.fallthrough();
+    for (auto* option : cli.get_options())
+        if (!shared.contains(option->get_name())) command.excludes(option);
+
+    command.footer(
+        "Examples:\n"
+        "  lvsd run :8080 localhost:8001 localhost:8002\n"
+        "  lvsd run --vip 192.0.2.10/24 :80 10.0.0.11:80 10.0.0.12:80");
+    return command;
 }
 
 void print_diagnostics(const lvs::config::Loaded& loaded) {
@@ -241,6 +284,16 @@ int run(const Arguments& arguments) {
     return run_with_config(arguments);
 }
 
+int run_without_file(Arguments arguments) {
+    if (arguments.print_run_config) return lvs::run::print_config(arguments.run_request);
+
+    lvs::use_terminal_log();
+    return lvs::run::serve(arguments.run_request, arguments.options, [&arguments](const auto& options) {
+        arguments.options = options;
+        return run_with_config(arguments);
+    });
+}
+
 // Reading a large table allocates and frees a hundred megabytes. With these limits malloc keeps freed memory, so the
 // kernel does not fault it in again. Transparent huge pages would cost 2 MB for each thread; the children inherit their ban.
 void tune_memory() {
@@ -266,13 +319,19 @@ int main(int argc, char** argv) {
     arguments.options.acme_path = find_program("lvsd-acme");
     arguments.options.witness_path = find_program("lvsd-witness");
     arguments.options.metrics_path = find_program("lvsd-metrics");
-    CLI::App cli("lvsd: keeps virtual IP addresses available and balances their traffic over healthy real servers");
+    CLI::App cli("lvsd: keeps virtual IP addresses available and balances their traffic over healthy real servers",
+                 "lvsd");
     declare(cli, arguments);
-    try {
-        cli.parse(argc, argv);
-    } catch (const CLI::ParseError& error) {
-        return cli.exit(error) == 0 ? 0 : kUsage;
-    }
+    const auto& run_command = declare_run(cli, arguments);
+    if (const auto status = lvs::parse_command_line(cli, argc, argv)) return *status;
+
     if (arguments.options.name.empty()) arguments.options.name = node_name();
-    return run(arguments);
+    if (::isatty(STDERR_FILENO) != 0) lvs::use_terminal_log();
+
+    // The name on the system bus belongs to the service of the system.
+    arguments.options.uses_system_bus = ::geteuid() == 0 && !run_command.parsed();
+    if (!run_command.parsed()) return run(arguments);
+
+    if (cli.count("--log-level") == 0) arguments.log_level = "notice";
+    return run_without_file(arguments);
 }

@@ -20,8 +20,6 @@
 
 namespace lvs::ctl {
 
-inline constexpr const char* kDefaultSocket = "/run/lvsd/lvsd.sock";
-
 inline constexpr int kDone = 0;
 inline constexpr int kFailed = 1;  // lvsd cannot be reached, or the command failed
 inline constexpr int kUsage = 2;

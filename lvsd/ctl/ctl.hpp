@@ -19,8 +19,7 @@
 //   trace         which server a client gets, and why                           pure
 //   lists         one kind of object, filtered, as a table or JSON              pure
 //   watch_line    an event as a line                                            pure
-//   first_config                  questions, and the configuration that the answers make   pure
-//   show, watch, apply, change, cluster, config_check, config_new, doctor_command, trace_command, top_command     the commands
+//   show, watch, apply, change, cluster, config_check, doctor_command, trace_command, top_command     the commands
 //   capture                       copies of a client's packets
 //   lvsd_program                  runs lvsd, which checks and imports configurations
 //

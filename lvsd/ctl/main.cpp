@@ -10,12 +10,11 @@
 #include "lvsd/ctl/draft.hpp"
 #include "lvsd/ctl/outcome.hpp"
 #include "lvsd/ctl/remote.hpp"
+#include "lvsd/runtime/user_folders.hpp"
 
 namespace {
 
 using namespace lvs;
-
-using ctl::kDefaultSocket;
 
 constexpr std::span<const ctl::CommandRow> (*kTables[])() = {
     ctl::show_commands,  ctl::top_commands,    ctl::trace_commands,      ctl::doctor_commands,  ctl::watch_commands,
@@ -98,7 +97,7 @@ void declare_commands(Frame& frame) {
 int run(Frame& frame, std::span<char*> words) {
     auto& source = frame.context.source;
     source.bus = frame.system ? ctl::BusKind::system : ctl::BusKind::socket;
-    if (source.socket.empty()) source.socket = kDefaultSocket;
+    if (source.socket.empty()) source.socket = find_socket();
     frame.context.use_pager = !frame.no_pager;
     const bool is_by_ssh = !frame.ssh_person.empty();
     const bool is_for_host = frame.app.count("--host") != 0 && !is_by_ssh;

@@ -7,7 +7,7 @@ lvs_library(lvs_runtime blocking_worker.cpp clock.cpp line_queue.cpp processes.c
 target_link_libraries(lvs_runtime PUBLIC lvs_files Threads::Threads Boost::headers PRIVATE PkgConfig::SYSTEMD lvs_netlink)
 
 # For programs that use files, and need neither Asio nor libsystemd.
-lvs_library(lvs_files file_identity.cpp file_transaction.cpp files.cpp resolved_path.cpp)
+lvs_library(lvs_files file_identity.cpp file_transaction.cpp files.cpp resolved_path.cpp user_folders.cpp)
 target_link_libraries(lvs_files PUBLIC lvs_base)
 
 # Apart from lvs_runtime, so that only its users link libnl.

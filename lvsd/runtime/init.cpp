@@ -43,9 +43,14 @@ std::optional<int> reap_children(pid_t daemon) {
 DaemonEnd await_daemon(pid_t daemon, const sigset_t& signals) {
     DaemonEnd out;
     int seconds_left = kSecondsToStart;
+    const bool had_terminal = ::isatty(STDERR_FILENO) != 0;
     for (auto counted = monotonic_now();;) {
         const timespec second{.tv_sec = 1, .tv_nsec = 0};
-        const int number = ::sigtimedwait(&signals, nullptr, &second);
+        int number = ::sigtimedwait(&signals, nullptr, &second);
+
+        // SIGHUP asks for a reload, unless the user has closed the terminal.
+        if (number == SIGHUP && had_terminal && ::isatty(STDERR_FILENO) == 0) number = SIGTERM;
+
         const bool is_stop = number == SIGTERM || number == SIGINT;
         if (is_stop) out.wants_stop = true;
         if (number == SIGUSR2) out.wants_restart = true;
@@ -101,7 +106,8 @@ int run_init(const Supervised& daemon) {
             fmt::format("lvsd was killed by signal {}; {}", WTERMSIG(end.status),
                         crashes < kMaxCrashes ? "it starts again" : "it has crashed too often, and stays stopped"));
     }
-    daemon.clean_up();
+
+    if (!has_stopped || daemon.awaits_restart()) daemon.clean_up();
     return has_stopped ? 0 : 1;
 }
 

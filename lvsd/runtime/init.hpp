@@ -19,7 +19,7 @@ namespace lvs {
 struct Supervised {
     std::function<int()> run;              // the daemon, in a child; returns its exit status
     std::function<bool()> awaits_restart;  // whether a daemon that ended with 0 has left its work to the next one
-    std::function<void()> clean_up;        // after the last daemon
+    std::function<void()> clean_up;        // after the last daemon, unless that has stopped in order
 };
 
 // Call it before any thread starts. Returns the exit status, in the parent and in each child.

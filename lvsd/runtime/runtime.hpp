@@ -55,6 +55,7 @@ public:
 
 [[nodiscard]] bool journal_is_attached();  // stderr goes to the journal
 void use_stderr_log();
+void use_terminal_log();  // for a person: the time and a sentence, on standard error
 void use_journal_log();
 
 // Reads until the end of the file, or until it has `max_bytes`.

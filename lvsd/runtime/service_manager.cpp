@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <ctime>
 #include <vector>
 
 #include "lvsd/base/log.hpp"
@@ -67,10 +68,24 @@ void journal_sink(Level level, const EventId& id, std::string_view message, std:
     journal().add(journal_line(level, id, message, fields));
 }
 
-void stderr_sink(Level level, const EventId& id, std::string_view message, std::span<const Field> fields) {
-    const auto line = format_line(level, id, message, fields) + "\n";
-    // One write per line: lines of several processes do not mix. A lost log line is not worth stopping for.
+// One write per line: lines of several processes do not mix. A lost log line is not worth stopping for.
+void write_log_line(std::string line) {
+    line += '\n';
     [[maybe_unused]] const auto written = ::write(STDERR_FILENO, line.data(), line.size());
+}
+
+void stderr_sink(Level level, const EventId& id, std::string_view message, std::span<const Field> fields) {
+    write_log_line(format_line(level, id, message, fields));
+}
+
+void terminal_sink(Level level, const EventId& /*id*/, std::string_view message, std::span<const Field> fields) {
+    const auto now = std::time(nullptr);
+    std::tm time{};
+    ::localtime_r(&now, &time);
+
+    const auto label = level <= Level::warning ? fmt::format("{}: ", to_string(level)) : "";
+    write_log_line(fmt::format("{:02}:{:02}:{:02} {}{}", time.tm_hour, time.tm_min, time.tm_sec, label,
+                               sentence(message, fields)));
 }
 
 }  // namespace
@@ -112,6 +127,9 @@ bool journal_is_attached() {
 
 void use_stderr_log() {
     set_log_sink(stderr_sink);
+}
+void use_terminal_log() {
+    set_log_sink(terminal_sink);
 }
 void use_journal_log() {
     set_log_sink(journal_sink);

@@ -29,7 +29,7 @@ TRUSTED = {
     "the state directory": ["lvsd/backup/io/collect.cpp", "lvsd/backup/io/restore.cpp", "lvsd/cluster/io/*_files.cpp",
                             "lvsd/director/io/drivers/cluster_files.cpp", "lvsd/director/io/drivers/state_file.cpp",
                             "lvsd/director/io/main_loop.cpp", "lvsd/timeline/io/store.cpp"],
-    "the command line": ["lvsd/config/io/files.cpp", "lvsd/ctl/config/config_new.cpp", "lvsd/dbus/io/listener.cpp",
+    "the command line": ["lvsd/config/io/files.cpp", "lvsd/run/io/command.cpp", "lvsd/runtime/user_folders.cpp", "lvsd/dbus/io/listener.cpp",
                          "lvsd/director/io/drivers/config_file_watch.cpp", "lvsd/import/*"],
     "a process without privileges": ["lvsd/acme/io/*"],
     "none: its read_file() opens nothing": ["lvsd/base/script.cpp"],

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "lvsd/ctl/command.hpp"
-#include "lvsd/ctl/config/config_new.hpp"
 #include "lvsd/ctl/lvsd_program.hpp"
 #include "lvsd/ctl/outcome.hpp"
 
@@ -90,9 +89,8 @@ private:
 };
 
 constexpr std::array kConfig{
-    CommandRow{"config", "check a configuration file, or write a first one", nullptr},
+    CommandRow{"config", "check a configuration file", nullptr},
     CommandRow{"config check", "check a configuration file and print every error in it", make_command<ConfigCheck>},
-    CommandRow{"config new", "ask five questions and write a configuration file", make_command<ConfigNew>},
     CommandRow{"import", "print the configuration of keepalived, HAProxy, ldirectord or ipvsadm as lvsd.toml",
                make_command<Import>},
 };

@@ -12,6 +12,7 @@
 #include "lvsd/ctl/events/timeline.hpp"
 #include "lvsd/ctl/outcome.hpp"
 #include "lvsd/ctl/patterns.hpp"
+#include "lvsd/runtime/user_folders.hpp"
 #include "lvsd/timeline/io/timeline.hpp"
 
 namespace lvs::ctl {
@@ -76,7 +77,7 @@ public:
         if (!read_time(since_, view.now, query.since) || !read_time(until_, view.now, query.until)) return kUsage;
         if (query.until != 0 && query.until < query.since)
             return report_failure("--until is before --since; add the day, as in 'today 4am'", kUsage);
-        if (state_dir_.empty() && context.source.socket == kDefaultSocket) state_dir_ = "/var/lib/lvsd";
+        if (state_dir_.empty() && context.source.socket == kSystemSocket) state_dir_ = kSystemStateFolder;
         const auto timeline = read_events(context.source, query);
         if (!timeline) return report_error(timeline.error());
         std::string lines;

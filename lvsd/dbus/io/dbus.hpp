@@ -40,7 +40,6 @@
 namespace lvs::dbus {
 
 inline constexpr const char* kBusName = "org.linuxvirtualserver.Lvsd1";
-inline constexpr const char* kDefaultSocket = "/run/lvsd/lvsd.sock";
 
 // The introspection XML of one of our interfaces ("org.linuxvirtualserver.Lvsd1.Manager"); empty: there is no such one.
 [[nodiscard]] std::string introspection(std::string_view interface);

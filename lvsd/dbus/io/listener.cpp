@@ -10,6 +10,8 @@
 #include <cerrno>
 #include <cstring>
 
+#include "lvsd/runtime/user_folders.hpp"
+
 namespace lvs::dbus {
 namespace {
 
@@ -25,19 +27,13 @@ Result<sockaddr_un> socket_address(const std::string& path) {
     return address;
 }
 
-bool somebody_answers(const sockaddr_un& address) {
-    const Fd probe(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-    return ::connect(probe.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0 ||
-           errno == EAGAIN;  // its queue is full
-}
-
 // Removes the socket that a killed lvsd left behind. A socket on which a process answers, and any other file, is an
 // error.
-Result<void> make_room(const std::string& path, const sockaddr_un& address) {
+Result<void> make_room(const std::string& path) {
     struct stat info {};
     if (::lstat(path.c_str(), &info) != 0) return {};
     if (!S_ISSOCK(info.st_mode)) return fail(std::errc::file_exists, "socket " + path);
-    if (somebody_answers(address)) return fail(std::errc::address_in_use, "socket " + path);
+    if (has_listener(path)) return fail(std::errc::address_in_use, "another lvsd has the socket " + path);
     if (::unlink(path.c_str()) != 0) return fail_errno(errno, "remove stale socket " + path);
     return {};
 }
@@ -45,7 +41,7 @@ Result<void> make_room(const std::string& path, const sockaddr_un& address) {
 Result<Fd> make_listening(const std::string& path) {
     const auto address = socket_address(path);
     if (!address) return std::unexpected(address.error());
-    if (const auto room = make_room(path, *address); !room) return std::unexpected(room.error());
+    if (const auto room = make_room(path); !room) return std::unexpected(room.error());
     Fd fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     if (!fd || ::bind(fd.get(), reinterpret_cast<const sockaddr*>(&*address), sizeof(*address)) != 0)
         return fail_errno(errno, "bind " + path);

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <sys/types.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <memory>
@@ -18,7 +19,9 @@ struct Credentials {    // a client as it was when it connected
     uid_t user = 0;
     std::vector<gid_t> groups{};
     bool is_in_group = false;  // kGroup
-    [[nodiscard]] bool is_admin() const { return user == 0 || is_in_group; }
+    // Root and the user who has started lvsd may do everything.
+    [[nodiscard]] bool owns_daemon() const { return user == 0 || user == ::geteuid(); }
+    [[nodiscard]] bool is_admin() const { return owns_daemon() || is_in_group; }
 };
 
 using Place = std::shared_ptr<const uid_t>;  // it is free again when its last copy is gone

@@ -47,7 +47,7 @@ int append_request(sd_bus_message* m, sd_bus_message* call, const Polkit::Reques
 
 void Polkit::authorize(const Link& from, sd_bus_message* call, const Request& request, const Done& done) {
     if (const auto& client = from.client()) {  // the policy of the bus has the same rules
-        if (client->user == 0) return done({});
+        if (client->owns_daemon()) return done({});
         if (!client->is_in_group)
             return done(not_authorized(fmt::format("Only root and members of the group {} may do this", kGroup)));
         if (std::string_view(request.action) == kMayChangeCluster)

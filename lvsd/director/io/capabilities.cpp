@@ -16,7 +16,7 @@ namespace lvs::director {
 namespace {
 
 struct Capability {
-    enum class For : std::uint8_t { routers, services, root };
+    enum class For : std::uint8_t { routers, services };
     unsigned number;  // below 32
     std::string_view name;
     For user;
@@ -28,9 +28,9 @@ constexpr std::array kCapabilities{
     Capability{CAP_NET_ADMIN, "NET_ADMIN", Capability::For::routers, "for addresses and IPVS"},
     Capability{CAP_NET_RAW, "NET_RAW", Capability::For::routers, "for VRRP, ARP and ICMP"},
     Capability{CAP_NET_BIND_SERVICE, "NET_BIND_SERVICE", Capability::For::services, "to listen on ports below 1024"},
-    Capability{CAP_SETUID, "SETUID", Capability::For::root, kOtherUsers},
-    Capability{CAP_SETGID, "SETGID", Capability::For::root, kOtherUsers},
-    Capability{CAP_KILL, "KILL", Capability::For::root, "to end a worker or a script that hangs"},
+    Capability{CAP_SETUID, "SETUID", Capability::For::services, kOtherUsers},
+    Capability{CAP_SETGID, "SETGID", Capability::For::services, kOtherUsers},
+    Capability{CAP_KILL, "KILL", Capability::For::services, "to end a worker or a script that hangs"},
 };
 
 }  // namespace
@@ -42,11 +42,15 @@ bool check_capabilities(const model::Config& config) {
     bool can_run = true;
     for (const auto& each : kCapabilities) {
         if ((sets[0].effective & (1U << each.number)) != 0) continue;
-        if (each.user == Capability::For::root && ::geteuid() != 0) continue;  // the workers keep lvsd's user
+
+        // A normal user is expected to lack them all. If a service needs one, it gets an alert.
         const bool is_fatal = each.user == Capability::For::routers && !config.routers.empty();
+        if (!is_fatal && ::geteuid() != 0) continue;
+
         if (is_fatal) can_run = false;
         log(is_fatal ? Level::error : Level::warning, ev::start,
-            fmt::format("lvsd lacks the capability CAP_{0}, which it needs {1}; a container gets it by --cap-add {0}",
+            fmt::format("lvsd lacks the capability CAP_{0}, which it needs {1}; run it as root, and give a container "
+                        "--cap-add {0}",
                         each.name, each.purpose));
     }
     return can_run;

@@ -29,9 +29,14 @@ std::string host_name() {
     return name.data();
 }
 
-Result<void> make_folder(const std::string& path, mode_t mode) {
-    if (path.empty() || ::mkdir(path.c_str(), mode) == 0 || errno == EEXIST) return {};
-    return fail_errno(errno, fmt::format("create {}", path));
+// Also creates the missing folders above it.
+Result<void> make_folder(const std::filesystem::path& path) {
+    if (path == path.parent_path()) return {};
+    if (path == runtime_folder()) return make_runtime_folder();
+    if (auto made = make_folder(path.parent_path()); !made) return made;
+
+    if (::mkdir(path.c_str(), 0755) == 0 || errno == EEXIST) return {};
+    return fail_errno(errno, "create " + path.string());
 }
 
 std::string random_seed() {
@@ -89,6 +94,7 @@ Result<void> MainLoop::start(config::Loaded loaded) {
     if (auto started = addresses_.start(*loaded.config); !started) return started;
     proxy_.manager().set_workers(loaded.config->global.workers);
     operators_.start();
+    if (options_.uses_system_bus) operators_.use_system_bus();
     director_.emplace(monotonic_now(), recover_start(std::move(loaded)));
     make_loop();
     report_restore();
@@ -108,8 +114,8 @@ void MainLoop::report_restore() {
 }
 
 Result<void> MainLoop::open_bus(const model::Config& config) {
-    if (auto made = make_folder(std::filesystem::path(options_.socket_path).parent_path(), 0755); !made) return made;
-    if (auto made = make_folder(options_.state_dir, 0755); !made) return made;
+    if (auto made = make_folder(std::filesystem::path(options_.socket_path).parent_path()); !made) return made;
+    if (auto made = make_folder(options_.state_dir); !made) return made;
     state_lock_.emplace(options_.state_dir, cluster::StateLockFile::IfMissing::create);
     if (::flock(state_lock_->fd().get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)
         return fail(std::errc::device_or_resource_busy, "`lvsctl restore` is writing " + options_.state_dir);

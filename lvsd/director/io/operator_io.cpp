@@ -41,6 +41,9 @@ Result<void> OperatorIo::listen(const std::string& socket_path) {
 
 void OperatorIo::start() {
     watchdog_.start();
+}
+
+void OperatorIo::use_system_bus() {
     bus_->use_system_bus();
 }
 

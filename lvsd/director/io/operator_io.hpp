@@ -37,7 +37,8 @@ public:
     OperatorIo(asio::io_context& loop, const Options& options, metrics::Stats& stats, StatusPublisher& publisher,
                const LoopCallbacks& callbacks, Refresh refresh);
     [[nodiscard]] Result<void> listen(const std::string& socket_path);  // fails if another lvsd does
-    void start();                                                       // the watchdog and the system bus
+    void start();
+    void use_system_bus();
     void close();
 
     void configure_outputs(const model::Config& config) override;

@@ -8,13 +8,15 @@
 #include <vector>
 
 #include "lvsd/config/config.hpp"
+#include "lvsd/runtime/user_folders.hpp"
 
 namespace lvs::director {
 
 struct Options {
     std::string config_path = "/etc/lvsd/lvsd.toml";
-    std::string socket_path = "/run/lvsd/lvsd.sock";
-    std::string state_dir = "/var/lib/lvsd";
+    std::string socket_path = default_socket();
+    std::string state_dir = default_state_folder();
+    bool uses_system_bus = true;
     std::string log_dir;  // for access logs; empty: standard error
     std::string name;     // the director's, unless [cluster] has `name`; main() defaults to the host name
     std::string checker_path;

@@ -76,9 +76,9 @@ def offered(shell, director, line):
 
 
 LINES = {
-    "": COMMANDS, "ser": {"services", "servers", "server"}, "cluster ": {"init", "join", "remove", "rekey"}, "config ": {"check", "new"},
-    "servers --state d": {"down", "draining", "drained"}, "watch --no-": {"--no-follow", "--no-pager"},
-    "servers --over": {"--overridden"}, "checks --hi": {"--history"}, "status --": GLOBAL | {"--all", "--help", "--json"},
+    "": COMMANDS, "ser": {"servers", "server"}, "cluster ": {"init", "join", "remove", "rekey"}, "config ": {"check"},
+    "servers --state d": {"down", "draining", "drained"}, "events --fo": {"--follow"},
+    "servers --over": {"--overridden"}, "status sh": {"shop", "shop6"}, "status --": GLOBAL | {"--all", "--help", "--json"},
     "drain ": SERVERS, "weight ": SERVERS, "drain --reason x ": SERVERS, "drain --json ": SERVERS,
     "maintenance shop/": {"shop/127.0.0.1:9", "shop/127.0.0.1:10"}, "drain shop/127.0.0.1:1": {"shop/127.0.0.1:10"},
     "enable shop6/[::1]:": {"shop6/[::1]:9"}, "failover ": {"web"}, "hold w": {"web"}, "release --json ": {"web"},

@@ -37,9 +37,9 @@ CHANGES = {"certificates renew": "", "block": "203.0.113.7", "unblock": "203.0.1
            "apply": "", "confirm": "", "rollback": "", "drain": SERVER, "undrain": SERVER, "enable": SERVER, "disable": SERVER,
            "maintenance": SERVER, "weight": f"{SERVER} 5", "server add": ADDED, "server remove": ADDED, "failover": "", "hold": "",
            "release": "", "leave": "--force", "return": "", "switchover": "", "cluster init": "", "cluster join": "none",
-           "cluster remove": "none", "cluster rekey": "", "config new": "new.toml", "reload": "", "takeover": "--force",
+           "cluster remove": "none", "cluster rekey": "", "reload": "", "takeover": "--force",
            "backup": "a.tgz", "restore": "a.tgz", "reinstate": SERVER}
-WITHOUT_LVSD = {"version", "doctor", "config check", "config new", "import", "backup", "restore", "report"}
+WITHOUT_LVSD = {"version", "doctor", "config check", "import", "backup", "restore", "report"}
 
 
 def commands(*group) -> set[str]:
@@ -118,7 +118,6 @@ def test_every_command_reports_wrong_usage_and_a_missing_lvsd(cluster):
     assert "is no client" in failure(stopped, "trace nobody", 2)
     assert "missing.conf" in failure(stopped, "import missing.conf")
     assert "missing.toml" in failure(stopped, "config check missing.toml")
-    assert "question 1 is missing" in failure(stopped, "config new new.toml")
 
 
 def test_a_refusal_has_its_reason(director):
@@ -151,8 +150,6 @@ def test_a_repeated_command_changes_nothing(director):
     assert "there is no server" in failure(director, f"server remove {ADDED}")
     director.config.write_text(CONFIG.replace(":10", ":12"))
     assert_changes_once(director, "apply", "rollback 1")
-    answers = "192.0.2.10/24\nlo\nyes\n10.0.0.11\n80\nyes\n"
-    assert [changed(director, "config new new.toml", answers) for _ in range(2)] == [True, False]
 
 
 def test_a_repeated_command_changes_nothing_in_a_cluster(cluster, director):

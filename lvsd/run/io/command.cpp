@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/run/io/command.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <csignal>
+#include <cstdlib>
+#include <filesystem>
+
+#include "lvsd/director/io/address_probe.hpp"
+#include "lvsd/director/io/capabilities.hpp"
+#include "lvsd/preflight/io/host_facts.hpp"
+#include "lvsd/runtime/init.hpp"
+#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/runtime/socket_address.hpp"
+#include "lvsd/runtime/socket_options.hpp"
+#include "lvsd/runtime/user_folders.hpp"
+
+namespace lvs::run {
+namespace {
+
+constexpr int kFailed = 1;
+constexpr int kWrongRequest = 2;
+
+void complain(std::string_view sentence) {
+    fmt::print(stderr, "lvsd: {}\n", sentence);
+}
+
+struct Generated {
+    std::string text;
+    config::Loaded loaded;  // it has a configuration
+};
+
+// Returns nothing if the request is wrong. The user has never seen the file, so the errors name no line of it.
+std::optional<Generated> generate(const Request& request) {
+    const auto text = config_text(request, preflight::read_addresses());
+    if (!text) {
+        complain(text.error().context);
+        return std::nullopt;
+    }
+
+    constexpr const char* kName = "lvsd.toml";
+    const config::Texts files{{kName, *text}};
+    auto loaded = director::load(kName, {}, &files);
+    for (const auto& error : loaded.diagnostics)
+        complain(error.message);
+    if (!loaded.config) return std::nullopt;
+
+    return Generated{*text, std::move(loaded)};
+}
+
+// A mistyped VIP would cut its owner off.
+bool check_vip(const model::Config& config) {
+    const auto probe = director::probe_addresses(config.routers);
+    const auto faults = director::foreign_addresses({}, config, {}, probe);
+    for (const auto& sentence : faults)
+        complain(sentence + "; take a free address, or add --force");
+    return faults.empty();
+}
+
+// The daemon would wait for the port with an alert, because it may have other services. A run has only this one.
+bool check_port(const model::VirtualService& service) {
+    if (!service.runs_on(model::Planes::proxy)) return true;
+
+    const auto endpoint = addresses_of(service).front();
+    const auto address = socket_address(endpoint);
+    const Fd trial(::socket(address.get()->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    (void)set_option(trial.get(), SOL_SOCKET, SO_REUSEADDR, 1);
+    if (::bind(trial.get(), address.get(), address.size) == 0) return true;
+
+    switch (errno) {
+        case EADDRINUSE:
+            complain(fmt::format("port {} is in use; `ss -ltp` names the program", endpoint.port));
+            return false;
+        case EACCES:
+            complain(fmt::format("port {} needs root; try a port such as 8080", endpoint.port));
+            return false;
+        default:
+            return true;  // a VIP is not on this machine yet
+    }
+}
+
+// The folders of one run. Only the parent removes them, because a child that restarts needs its state.
+class Workspace {
+public:
+    ~Workspace() {
+        if (has_init()) return;
+
+        std::error_code ignored;
+        if (!folder_.empty()) std::filesystem::remove_all(folder_, ignored);
+        if (has_made_runtime_folder_) std::filesystem::remove(runtime_folder(), ignored);
+    }
+
+    // Writes the configuration, and enters the paths into `options`.
+    Result<void> create(const std::string& text, director::Options& options) {
+        has_made_runtime_folder_ = ::access(runtime_folder().c_str(), F_OK) != 0;
+        if (auto made = make_runtime_folder(); !made) return made;
+
+        auto name = runtime_folder() + "-XXXXXX";
+        if (::mkdtemp(name.data()) == nullptr) return fail_errno(errno, "create " + name);
+        folder_ = name;
+
+        options.config_path = folder_ + "/lvsd.toml";
+        options.state_dir = folder_ + "/state";
+        if (options.socket_path == default_socket() && !reserve_default_socket())
+            options.socket_path = folder_ + "/lvsd.sock";
+        return write_file_atomically(options.config_path, text);
+    }
+
+private:
+    // Another lvsd of this user keeps its socket. The lock decides between two runs that start together.
+    bool reserve_default_socket() {
+        if (has_listener(default_socket())) return false;
+
+        lock_ = open_without_waiting(runtime_folder());
+        return ::flock(lock_.get(), LOCK_EX | LOCK_NB) == 0;
+    }
+
+    std::string folder_;
+    bool has_made_runtime_folder_ = false;
+    Fd lock_;
+};
+
+void print_introduction(const Request& request, const model::Config& config, const director::Options& options) {
+    fmt::print(stderr, "lvsd balances {} over {}.\n", request.address, fmt::join(request.servers, ", "));
+    for (const auto& router : config.routers)
+        fmt::print(stderr, "The master has {} on {}, with VRID {}. The same line on another machine makes a pair.\n",
+                   *request.vip, router.interface, router.vrid.value());
+
+    const auto socket = options.socket_path == default_socket() ? "" : " --socket " + options.socket_path;
+    fmt::print(stderr, "`lvsctl{} status` shows more. Ctrl-C stops lvsd.\n\n", socket);
+}
+
+// A newcomer does not run `lvsd --check`, which would name a firewall that drops the adverts.
+void print_warnings(const config::Loaded& loaded, const director::Options& options) {
+    const auto report = director::run_preflight(loaded, options);
+    for (const auto& list : {report.obstacles, report.warnings})
+        for (const auto& warning : list)
+            complain("warning: " + warning.message);
+}
+
+}  // namespace
+
+int print_config(const Request& request) {
+    const auto generated = generate(request);
+    if (!generated) return kWrongRequest;
+
+    fmt::print("{}", generated->text);
+    return 0;
+}
+
+int serve(const Request& request, director::Options options, const Daemon& daemon) {
+    const auto generated = generate(request);
+    if (!generated) return kWrongRequest;
+
+    const auto& config = *generated->loaded.config;
+    if (request.vip && !director::check_capabilities(config)) return kFailed;
+    if (!check_port(config.services.front())) return kFailed;
+    if (!request.force && !check_vip(config)) return kFailed;
+
+    // Ctrl-C also ends the reader of a pipe, and lvsd must still remove its addresses.
+    (void)std::signal(SIGPIPE, SIG_IGN);
+    print_warnings(generated->loaded, options);
+
+    Workspace workspace;
+    if (const auto created = workspace.create(generated->text, options); !created) {
+        complain(to_string(created.error()));
+        return kFailed;
+    }
+
+    print_introduction(request, config, options);
+    return director::supervise(options, [&] { return daemon(options); });
+}
+
+}  // namespace lvs::run

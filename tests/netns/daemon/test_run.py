@@ -1,0 +1,171 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""`lvsd run`, and lvsd for a normal user. No test passes a socket or a folder, because the defaults are their subject."""
+
+import json
+import os
+import pty
+import re
+import shutil
+import signal
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from labkit import topology
+from labkit.paths import ROOT
+from labkit.waiting import wait_for
+
+LOCAL_LINE = re.search(r"(?m)^lvsd run :.*", (ROOT / "README.md").read_text())[0].split()
+NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
+SITE = topology.dr(directors=2, servers=1, clients=1)
+
+
+class Machine:
+    """A node with a /run and a /tmp of its own. Every user finds the programs in /mnt."""
+
+    def __init__(self, node, user=()):
+        programs = Path(shutil.which("lvsd")).parent
+        mounts = f"mount --bind {programs} /mnt; mount -t tmpfs -o mode=755 run /run; mount -t tmpfs tmp /tmp"
+        holder = node.start("mounts", ["unshare", "--mount", "sh", "-ec", f"{mounts}; echo ready; exec sleep infinity"])
+        wait_for(lambda: "ready" in holder.output(), 20, "the folders are mounted")
+
+        self.node = node
+        self.root = Path(f"/proc/{holder.pid}/root")
+        self.login = ["nsenter", "--mount", "--target", str(holder.pid), *user, "env", "PATH=/mnt:/usr/sbin:/usr/bin"]
+
+    def start(self, *words, name="lvsd"):
+        return self.node.start(name, [*self.login, *words])
+
+    def run(self, *words):
+        return self.node.run([*self.login, *words], check=False)
+
+    def status(self) -> dict:
+        return json.loads(self.run("lvsctl", "status", "--json").stdout)
+
+    def belongings(self) -> set:
+        """The files, processes and addresses that a run could leave behind."""
+        return {*self.root.glob("run/*"), *self.root.glob("tmp/*"), *self.node.pids(), *self.node.addresses()}
+
+
+def is_served(client, address="localhost:8080") -> bool:
+    return client.run(["curl", "--fail", "--max-time", "2", f"http://{address}/"], check=False).returncode == 0
+
+
+def press_ctrl_c(process) -> int:
+    os.killpg(process.pid, signal.SIGINT)
+    wait_for(lambda: not process.alive(), 30, "lvsd ends")
+    return process.stop()
+
+
+@pytest.fixture
+def laptop(make_cluster):
+    node = make_cluster(SITE)["c1"]
+    node.serve("first", "127.0.0.1:8001")
+    return Machine(node, NOBODY)
+
+
+def test_the_line_of_the_readme_serves_for_a_normal_user_and_leaves_nothing(laptop):
+    before = laptop.belongings()
+    second = laptop.node.serve("second", "127.0.0.1:8002")
+    lvsd = laptop.start(*LOCAL_LINE)
+    wait_for(lambda: "service web is up" in lvsd.output() and is_served(laptop.node), 30, "it serves")
+    assert "warning" not in lvsd.output()
+    assert laptop.status()["daemon"]["alerts"] == []
+
+    second.stop()
+    wait_for(lambda: re.search(r"(?m)^\d\d:\d\d:\d\d .*:8002 is down.*refused", lvsd.output()), 30, "a line names the failed server")
+    assert all(is_served(laptop.node) for _ in range(4))
+    assert laptop.run("lvsctl", "drain", "127.0.0.1:8002").returncode == 0
+
+    assert press_ctrl_c(lvsd) == 0
+    assert "error" not in lvsd.output()
+    wait_for(lambda: laptop.belongings() == before, 10, "nothing is left")
+
+
+def test_a_closed_terminal_stops_it(laptop):
+    before = laptop.belongings()
+    window, terminal = pty.openpty()
+    laptop.node.start("lvsd", ["sh", "-c", f'exec "$@" 2<>{os.ttyname(terminal)}', "sh", *laptop.login, *LOCAL_LINE])
+    wait_for(lambda: is_served(laptop.node), 30, "it serves")
+
+    os.close(terminal)
+    os.close(window)
+    wait_for(lambda: laptop.belongings() == before, 30, "nothing is left")
+
+
+def test_a_second_run_leaves_the_socket_to_the_first(laptop):
+    laptop.start(*LOCAL_LINE)
+    wait_for(lambda: is_served(laptop.node), 30, "the first serves")
+    first_pid = laptop.status()["daemon"]["pid"]
+
+    second = laptop.start("lvsd", "run", ":8081", "localhost:8001", name="second")
+    wait_for(lambda: is_served(laptop.node, "localhost:8081"), 30, "the second serves")
+    advice = re.search(r"`(lvsctl .*)`", second.output())[1]
+    assert ":8081" in laptop.run(*advice.split()).stdout
+
+    assert press_ctrl_c(second) == 0
+    assert laptop.status()["daemon"]["pid"] == first_pid
+
+
+def test_a_normal_user_runs_the_printed_file_and_nobody_else_commands_it(laptop):
+    printed = laptop.run(*LOCAL_LINE, "--http-check", "/healthz", "--print").stdout
+    assert 'path = "/healthz"' in printed
+    (laptop.root / "tmp/lvsd.toml").write_text(printed)
+
+    lvsd = laptop.start("lvsd", "-c", "/tmp/lvsd.toml")
+    wait_for(lambda: is_served(laptop.node), 30, "it serves")
+    assert laptop.run("lvsctl", "reload").returncode == 0
+    assert "CAP_" not in lvsd.output()
+    assert (laptop.root / "tmp/lvsd-65534").stat().st_mode & 0o077 == 0
+
+
+@pytest.mark.parametrize("port, advice", [(":8001", "is in use"), (":80", "needs root")])
+def test_a_port_that_it_cannot_have_ends_the_run(laptop, port, advice):
+    done = laptop.run("lvsd", "run", port, "localhost:8002")
+    assert done.returncode == 1 and advice in done.stderr
+
+
+def test_the_address_of_another_host_is_no_vip(make_cluster):
+    cluster = make_cluster(SITE)
+    done = Machine(cluster["d1"]).run("lvsd", "run", "--vip", cluster["d2"].address(), ":80", cluster["s1"].address())
+    assert done.returncode == 1 and "belongs to the host" in done.stderr
+
+
+def test_the_folder_of_another_user_is_refused(laptop):
+    (laptop.root / "tmp/lvsd-65534").mkdir()
+    done = laptop.run(*LOCAL_LINE)
+    assert done.returncode == 1 and "belongs to another user" in done.stderr
+
+
+@pytest.mark.parametrize("version, vip, host", [(4, f"{SITE.vip}/24", "{}"), (6, f"{SITE.vip6}/64", "[{}]")], ids=["ipv4", "ipv6"])
+def test_the_same_line_on_two_machines_makes_a_pair(make_cluster, version, vip, host):
+    cluster = make_cluster(SITE)
+    server = host.format(cluster["s1"].address(version)) + ":8000"
+    cluster["s1"].serve("web", server)
+    address = vip.partition("/")[0]
+    first, second = Machine(cluster["d1"]), Machine(cluster["d2"])
+    before = first.belongings()
+
+    master = first.start("lvsd", "run", "--name", "d1", "--vip", vip, ":80", server)
+    wait_for(lambda: is_served(cluster["c1"], host.format(address)), 30, "d1 serves")
+    second.start("lvsd", "run", "--name", "d2", "--vip", vip, ":80", server)
+    wait_for(lambda: "backup, ready" in first.run("lvsctl", "status").stdout, 30, "they are a pair")
+
+    assert press_ctrl_c(master) == 0
+    wait_for(lambda: address in cluster["d2"].addresses() and is_served(cluster["c1"], host.format(address)), 30, "d2 serves")
+    wait_for(lambda: first.belongings() == before, 10, "nothing is left")
+
+
+@pytest.mark.parametrize("words, advice", [
+    (":8080", "SERVER is required"),
+    ("--htp-check / :8080 localhost:8001", "--http-check"),
+    (":80800 localhost:8001", "80800"),
+    ("--vip 192.0.2.300/24 :80 10.0.0.11:80", "expected an address such as"),
+    ("--vip 203.0.113.77/24 :80 10.0.0.11:80", "--interface NAME"),
+    ("-c lvsd.toml :8080 localhost:8001", "excludes --config"),
+])
+def test_a_wrong_line_says_what_to_write(words, advice):
+    done = subprocess.run(["lvsd", "run", "--print", *words.split()], capture_output=True, text=True)
+    assert (done.returncode, done.stdout) == (2, "")
+    assert advice in done.stderr
