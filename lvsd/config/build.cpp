@@ -223,7 +223,7 @@ private:
         ServerDraft out;
         if (const auto* table = std::get_if<Table>(&value.data); table != nullptr && find(*table, "srv") != nullptr)
             return read_srv(value, service);
-        if (const auto* named = name_in(value, service.service.resolve)) return read_named(value, *named, service);
+        if (const auto* named = name_in(value)) return read_named(value, *named, service);
         if (std::holds_alternative<std::string>(value.data)) {  // the short form: only the address
             out = short_server_;
             out.place = value.place;
@@ -250,12 +250,9 @@ private:
     }
 
     // The address of a server whose name is to be looked up; null: it has none.
-    static const std::string* name_in(const Value& value, Resolve resolve) {
+    static const std::string* name_in(const Value& value) {
         const auto* table = std::get_if<Table>(&value.data);
         const auto* address = table != nullptr ? find(*table, "address") : nullptr;
-        if (const auto* own = table != nullptr ? find(*table, "resolve") : nullptr)
-            resolve = show(own->value) == in_quotes("never") ? Resolve::never : Resolve::start;
-        if (resolve == Resolve::never || (table != nullptr && address == nullptr)) return nullptr;
         const auto* text = std::get_if<std::string>(address != nullptr ? &address->value.data : &value.data);
         return text != nullptr && parse_host_name(*text) ? text : nullptr;
     }
@@ -293,7 +290,6 @@ private:
         auto& server = out.value().server;
         server.host = std::get<std::string>(*name);
         server.is_srv = true;
-        if (server.resolve == Resolve::never) server.resolve = Resolve::follow;
         return out;
     }
 

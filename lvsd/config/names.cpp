@@ -19,8 +19,16 @@ std::optional<HostName> parse_host_name(std::string_view text) {
     if (out.name.empty() || out.name.size() > kLongest || !consists_of(out.name, "A-Za-z0-9._-")) return std::nullopt;
     if (out.name.starts_with('-') || out.name.starts_with('.') || out.name.find("..") != std::string::npos)
         return std::nullopt;
+
+    // No top-level domain begins with a digit, so "10.0.0.300" and "10.0.0.1x" are mistyped addresses. A name without
+    // a domain may begin with one, as the names of containers do.
     const auto last = out.name.substr(out.name.find_last_of('.') + 1);  // npos + 1 is 0
     if (consists_of(last, "0-9")) return std::nullopt;
+    if (out.name.contains('.') && consists_of(last.substr(0, 1), "0-9")) return std::nullopt;
+
+    // In "10.0.0.l" and "10.0.0.x", only the last part is mistyped.
+    const auto before_last = out.name.substr(0, out.name.size() - last.size());
+    if (IpAddress::parse(before_last + "0")) return std::nullopt;
     return out;
 }
 

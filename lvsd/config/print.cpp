@@ -453,8 +453,7 @@ private:
         for (const auto& server : service.servers) {
             const auto address = server.host.empty() ? to_string(server.address) : written_address(server);
             take(name, "servers", address);
-            auto defaults = inherited_from(service);
-            defaults.resolve = Resolve::never;  // the directors compare `resolve` of each server, even if inherited
+            const auto defaults = inherited_from(service);
             each_shared(
                 name, model::server_members(), &server, &defaults,
                 [&](std::string_view key) {

@@ -322,7 +322,7 @@ std::string expectation(const KeySpec& key) {
         case ValueType::endpoint:
             return R"(an address with port such as "192.0.2.1:80" or "[2001:db8::1]:80")";
         case ValueType::host:
-            return R"(an address such as "192.0.2.1:80", "[2001:db8::1]:80" or "192.0.2.1")";
+            return R"(an address such as "192.0.2.1:80", "[2001:db8::1]:80", "192.0.2.1" or "web.example.org:80")";
         case ValueType::prefix:
             return R"(an address with prefix length such as "192.0.2.1/24")";
         case ValueType::file:

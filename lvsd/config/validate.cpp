@@ -319,9 +319,10 @@ private:
                                "`forward = \"proxy\"` works only for a whole service; set it there, or remove it");
         if (server.is_srv && !is_nat(server.forward))
             return report_.add(
-                place, fmt::format(
-                           "`srv` gives ports, but forward \"{}\" cannot change the port; use `address` with `resolve`",
-                           to_string(server.forward)));
+                place,
+                fmt::format(
+                    "`srv` gives ports, but forward \"{}\" cannot change the port; write a host name in `address`",
+                    to_string(server.forward)));
         const auto family = server.address.address.family();
         if (family != service.family && server.forward != Forward::tun && server.forward != Forward::fullnat)
             report_.add(place, fmt::format("server {} is {}, but its service is {}, expected an {} address, or "

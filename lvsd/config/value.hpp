@@ -362,7 +362,7 @@ using ForeignWord = std::pair<std::string_view, std::string_view>;  // theirs, o
 // "192.0.2.10-192.0.2.13:80", "[2001:db8::1]:80-82". Nothing if the text is invalid or has more than `max` endpoints.
 [[nodiscard]] std::optional<std::vector<Endpoint>> parse_endpoint_range(std::string_view text, std::size_t max);
 inline constexpr std::size_t kMaxAddresses = 4096;  // per service
-// "web-1.example.org:80" or the name alone. Its last part has a letter, so it is no mistyped IPv4 address.
+// "web-1.example.org:80" or the name alone. A text that looks like a mistyped IPv4 address is no host name.
 struct HostName {
     std::string name;
     std::optional<std::uint16_t> port;

@@ -34,18 +34,17 @@ constexpr KeySpec kTunnelChecksum{
 constexpr KeySpec kResolve{
     .key = "resolve",
     .doc =
-        "Whether `address` of a server can be a host name, as in \"web.example.org:80\". Each address of the name is "
-        "then a server. `start`: lvsd looks the name up when it reads the configuration. `follow`: also when its TTL "
-        "has passed, but every 2 to 30 seconds. An address that goes away drains. After an error or an empty answer "
-        "the last addresses stay, and lvsd raises an alert. lvsd asks /etc/hosts and then DNS, but no other source, "
-        "for addresses of the service's IP version.",
+        "When lvsd looks up the host name of a server. `start`: when it reads the configuration. `follow`: also when "
+        "the TTL has passed, but every 2 to 30 seconds. An address that goes away drains. After an error or an empty "
+        "answer the last addresses stay, and lvsd raises an alert. lvsd asks /etc/hosts and then DNS, but no other "
+        "source, for addresses of the service's IP version.",
     .example = R"("start")"};
 constexpr KeySpec kNameServers{
     .key = "name_servers",
     .min = 1,
     .max = 8,
     .doc =
-        "With `resolve` or `srv`: the name servers to ask, each an IP address with an optional port. If one does not "
+        "For host names and `srv`: the name servers to ask, each an IP address with an optional port. If one does not "
         "answer, lvsd asks the next. It adds no search domain. /etc/hosts still comes first.",
     .example = R"(["127.0.0.1:8600"])",
     .otherwise = "those of /etc/resolv.conf"};
@@ -444,7 +443,8 @@ constexpr std::array kServer{
              .type = ValueType::host,
              .required = true,
              .doc =
-                 "The address of the server. Without a port it uses the port of the service. The server and the "
+                 "The IP address or the host name of the server. Each address of a name is a server; see `resolve`. "
+                 "Without a port it uses the port of the service. The server and the "
                  "service must have the same address family, except with `forward` \"tun\", \"fullnat\" and \"proxy\".",
              .example = R"("10.0.0.12:80")"})),
     KeyRow(

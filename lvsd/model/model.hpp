@@ -50,7 +50,7 @@ struct RealServer {
     bool has_siblings = false;  // after with_addresses(): the same entry of the file may give other servers, too
     std::string name;           // for screens, metrics and commands; empty: none
     std::string cookie;         // its value of `sticky_cookie`; empty: a hash of its address
-    Resolve resolve = Resolve::never;
+    Resolve resolve = Resolve::follow;
     std::vector<std::string> name_servers;  // see parse_name_server(); empty: those of /etc/resolv.conf
     Weight weight = Weight::of(1);
     Forward forward = Forward::nat;
@@ -149,7 +149,7 @@ struct VirtualService {
     bool one_packet = false;                           // UDP: schedule every packet on its own
     Tunnel tunnel;                                     // default of its servers
     Require require = Require::all;                    // default of its servers
-    Resolve resolve = Resolve::never;                  // default of its servers
+    Resolve resolve = Resolve::follow;                 // default of its servers
     std::vector<std::string> name_servers;             // default of its servers
     Active active = Active::always;                    // master: in the kernel only while `router` is master here
     std::string router;                                // the virtual router for Active::master

@@ -35,10 +35,9 @@ constexpr auto& words(Via) {
     return kVias;
 }
 
-// Host names of servers: whether and when they are looked up.
-enum class Resolve : std::uint8_t { never, start, follow };
-inline constexpr std::array kResolves{Word{Resolve::never, "never"}, Word{Resolve::start, "start"},
-                                      Word{Resolve::follow, "follow"}};
+// When the host name of a server is looked up: only with the configuration, or also whenever its TTL has passed.
+enum class Resolve : std::uint8_t { start, follow };
+inline constexpr std::array kResolves{Word{Resolve::start, "start"}, Word{Resolve::follow, "follow"}};
 constexpr auto& words(Resolve) {
     return kResolves;
 }

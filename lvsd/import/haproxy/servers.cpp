@@ -205,7 +205,6 @@ bool read_server_value(const std::string& word, const std::string& value, Server
     } else if (word == "on-marked-up" && value == "shutdown-backup-sessions") {
         out.closes_backup_sessions = true;
     } else if (word == "resolvers") {
-        out.server.resolve = model::Resolve::follow;
         out.resolvers = value;
     } else if (word == "slowstart" && time) {
         out.slow_start = std::min<Duration>(*time, std::chrono::hours(1));
@@ -227,9 +226,6 @@ bool read_server_address(const std::string& text, model::RealServer& out) {
     out.address = {address.value_or(IpAddress()), static_cast<std::uint16_t>(*number)};
     out.host = address ? "" : host;
     out.is_srv = host.starts_with('_') && port.empty();
-    out.resolve = address      ? model::Resolve::never
-                  : out.is_srv ? model::Resolve::follow
-                               : std::max(out.resolve, model::Resolve::start);
     if (!out.is_srv) return true;
     out.address.port = 1;
     out.weight = Weight::of(1);
@@ -354,6 +350,10 @@ void read_server(const Statement& line, Proxy& proxy, File& file) {
     if (first == 1) return void(proxy.default_server = std::move(server));
     server.server.name = Draft::valid_name(line.peek());
     if (!server.server.host.empty()) server.server.name_servers = name_servers_of(server.resolvers, file);
+
+    // Without `resolvers`, HAProxy looks a host name up only when it starts.
+    const bool has_host_name = !server.server.host.empty() && !server.server.is_srv;
+    if (has_host_name && server.resolvers.empty()) server.server.resolve = model::Resolve::start;
     proxy.servers.push_back(std::move(server));
 }
 

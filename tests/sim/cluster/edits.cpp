@@ -21,7 +21,6 @@ model::RealServer new_server(std::int64_t number, bool has_name) {
     model::RealServer out;
     out.address = {has_name ? IpAddress::from_v4(0) : server_address(number), 80};
     out.host = has_name ? host_name(number) : "";
-    out.resolve = has_name ? model::Resolve::follow : model::Resolve::never;
     if (has_name && is_private_name(out.host)) out.name_servers = {kOwnNameServer};
     out.weight = Weight::of(10);
     out.checks = {{.kind = "tcp"}};

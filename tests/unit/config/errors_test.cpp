@@ -136,8 +136,7 @@ TEST(Errors, WrongType) {
               "4:16: a server is 1, expected a server such as \"10.0.0.11:80\" or a table\n");
     EXPECT_EQ(in_service("fwmark = 1\nservers = ['10.0.0.x', 7]"),
               "3:12: `address` is \"10.0.0.x\", expected an address such as \"192.0.2.1:80\", "
-              "\"[2001:db8::1]:80\" or "
-              "\"192.0.2.1\"\n"
+              "\"[2001:db8::1]:80\", \"192.0.2.1\" or \"web.example.org:80\"\n"
               "3:24: a server is 7, expected a server such as \"10.0.0.11:80\" or a table\n");
     EXPECT_EQ(in_check("7"), "3:9: a check is 7, expected a check such as \"tcp\" or { kind = \"tcp\" }\n");
     EXPECT_EQ(in_service("fwmark = 1\nchecks = 'tcp'"),
@@ -154,7 +153,7 @@ TEST(Errors, Missing) {
               "\"192.0.2.1/24\" or \"2001:db8::1/64\"\n");
     EXPECT_EQ(in_service("address = '192.0.2.1:80'\nservers = [{}]"),
               "3:12: server in [virtual_service.s] has no `address`, expected an address such as \"192.0.2.1:80\", "
-              "\"[2001:db8::1]:80\" or \"192.0.2.1\"\n");
+              "\"[2001:db8::1]:80\", \"192.0.2.1\" or \"web.example.org:80\"\n");
     EXPECT_EQ(in_check("{ kind = 'dns' }"),
               "3:9: check in [virtual_service.s] has no `name`, expected a string of 1 to 255 characters\n");
     EXPECT_EQ(in_check("{ port = 80 }"),
@@ -469,12 +468,10 @@ TEST(Errors, HostNames) {
     };
     EXPECT_EQ(server("{ address = 'web-1.example.org:80', resolve = 'start' }"), "");
     EXPECT_EQ(server("{ address = 'web-1', resolve = 'follow' }, { address = 'web-2', resolve = 'follow' }"), "");
-    EXPECT_THAT(server("'web-1:80'"), HasSubstr("expected an address such as"));
-    EXPECT_THAT(server("{ address = 'web-1', resolve = 'never' }"), HasSubstr("expected an address such as"));
-    for (const auto* bad : {"10.0.0.300", "web_1:0", "web:99999", "a..b", "-a", "a b", ""})
-        EXPECT_THAT(server(fmt::format("{{ address = '{}', resolve = 'start' }}", bad)),
-                    HasSubstr("expected an address such as"))
-            << bad;
+    EXPECT_EQ(server("'web-1:80', 'localhost', '3f2a9c', '10.0.0.1.example.org'"), "");
+    for (const auto* bad : {"10.0.0.300", "10.0.0.1x:80", "10.0.0.l", "10.0.0", "10.0.0.1-10.0.0.4", "10.0.0.1-4",
+                            "8080", "web_1:0", "web:99999", "a..b", "-a", "a b", ""})
+        EXPECT_THAT(server(fmt::format("'{}'", bad)), HasSubstr("expected an address such as")) << bad;
     EXPECT_EQ(server("{ address = 'web', resolve = 'start' }, { address = 'web:80', resolve = 'start' }"),
               "3:64: server web:80 is already on line 3; a service can have it only once\n");
 }
@@ -510,7 +507,7 @@ reconcile_interval = "0s"
         R"(2:11: `address` is "192.0.2.10:http", expected an address with port such as "192.0.2.1:80" or "[2001:db8::1]:80"
 3:1: [virtual_service.web] has an unknown key `sheduler`, did you mean `scheduler`?
 4:11: `forward` is "drr", expected one of "nat", "fullnat", "proxy", "dr", "tun", did you mean "dr"?
-5:28: server in [virtual_service.web] has no `address`, expected an address such as "192.0.2.1:80", "[2001:db8::1]:80" or "192.0.2.1"
+5:28: server in [virtual_service.web] has no `address`, expected an address such as "192.0.2.1:80", "[2001:db8::1]:80", "192.0.2.1" or "web.example.org:80"
 5:30: server in [virtual_service.web] has an unknown key `adress`, did you mean `address`?
 5:57: a server is 3, expected a server such as "10.0.0.11:80" or a table
 6:37: `interval` is 2, expected a duration from 10ms to 1d, such as "2s" or "100ms"
