@@ -24,7 +24,6 @@
 #include "lvsd/run/io/command.hpp"
 #include "lvsd/runtime/exec_words.hpp"
 #include "lvsd/runtime/runtime.hpp"
-#include "lvsd/runtime/usage.hpp"
 #include "lvsd/state/alert_reference.hpp"
 #include "lvsd/state/state.hpp"
 #include "lvsd/warden/io/process.hpp"
@@ -42,6 +41,7 @@ struct Arguments {
     bool print_effective = false;
     bool print_schema = false;
     bool print_manual = false;
+    bool print_alerts = false;
     bool clean_up = false;
     bool supervise = false;
     std::uint32_t exabgp = 0;
@@ -97,6 +97,7 @@ void declare(CLI::App& cli, Arguments& arguments) {
     cli.add_flag("--print-effective", arguments.print_effective, "print the configuration with every default and exit");
     cli.add_flag("--print-schema", arguments.print_schema, "print the JSON schema of the configuration and exit");
     cli.add_flag("--print-manual", arguments.print_manual, "print the manual page lvsd.toml(5) and exit");
+    cli.add_flag("--print-alerts", arguments.print_alerts, "print the kinds of alerts as JSON and exit");
     cli.add_option("--print-dbus-interface", arguments.print_interface,
                    "print the introspection XML of this D-Bus interface of lvsd and exit")
         ->type_name("NAME");
@@ -273,6 +274,10 @@ int run(const Arguments& arguments) {
     }
     if (arguments.print_manual) {
         fmt::print("{}", lvs::config::manual(lvs::checkers::kinds()));
+        return 0;
+    }
+    if (arguments.print_alerts) {
+        fmt::print("{}\n", lvs::state::alert_reference());
         return 0;
     }
     if (!arguments.print_interface.empty()) return print_interface(arguments.print_interface);
