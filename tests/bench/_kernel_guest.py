@@ -236,11 +236,17 @@ END
     # The measurements
 
     def whole_machine(self) -> None:
+        """The receiving driver counts, like the sending one. Only the generator is subtracted."""
         name = "TCP, 10 packets"
         with self.with_cards(napi_tx=1):
             connections = Connections(self, VIP, True, "eth0", "eth2", SERVER)
             spent = connections.cost(PACKETS[name])
-            self.xdp("eth1", "drop")
+
+            # The generator now sends into the card that is wired to nothing.
+            self.sh("ip link set eth2 netns 1", inside=True)
+            self.sh("ip link set eth2 up; sleep 2")
+            connections.source = "eth2"
+            connections.sink = "dummy0"
             self.result(f"whole {name}, NAT/virtio", spent - connections.cost(PACKETS[name], out=False))
 
     def baseline(self) -> None:
