@@ -122,9 +122,6 @@ struct Comment {
 [[nodiscard]] std::string print_brief(const Config& config, std::span<const KindSpec> kinds,
                                       std::span<const Comment> comments = {});
 
-// ", did you mean `near`?" or nothing.
-[[nodiscard]] std::string suggest(std::string_view written, std::span<const std::string_view> candidates, char quote);
-
 // Names of the objects that a reload changes; each list is in the order of the file. An object that only moved within
 // the file is not a change.
 struct NameChanges {

@@ -15,6 +15,7 @@
 #include <variant>
 #include <vector>
 
+#include "lvsd/base/suggest.hpp"
 #include "lvsd/config/config.hpp"
 #include "lvsd/model/keys.hpp"
 #include "lvsd/model/pools.hpp"

@@ -286,12 +286,15 @@ struct History : Command {
 };
 
 constexpr std::array kApply{
-    CommandRow{"plan", "show what a configuration file would change", make_command<Plan>},
-    CommandRow{"apply", "apply a configuration file on all directors", make_command<Apply>},
-    CommandRow{"reload", "load the configuration file again, only on this director", make_command<Reload>},
-    CommandRow{"confirm", "end the waiting of `apply --confirm`", make_command<Confirm>},
-    CommandRow{"history", "list the last configurations, or show the changes of one", make_command<History>},
-    CommandRow{"rollback", "return to a former configuration", make_command<Rollback>},
+    CommandRow{"plan", "show what a configuration file would change", "lvsctl plan new.toml", make_command<Plan>},
+    CommandRow{"apply", "apply a configuration file on all directors", "lvsctl apply --confirm 2m new.toml",
+               make_command<Apply>},
+    CommandRow{"reload", "load the configuration file again, only on this director", "lvsctl reload",
+               make_command<Reload>},
+    CommandRow{"confirm", "end the waiting of `apply --confirm`", "lvsctl confirm", make_command<Confirm>},
+    CommandRow{"history", "list the last configurations, or show the changes of one", "lvsctl history 7",
+               make_command<History>},
+    CommandRow{"rollback", "return to a former configuration", "lvsctl rollback 7", make_command<Rollback>},
 };
 
 }  // namespace

@@ -109,10 +109,12 @@ private:
     bool force_ = false;
 };
 
-constexpr std::array kBackup{
-    CommandRow{"backup", "save the configuration, keys, certificates, overrides and history", make_command<BackUp>},
-    CommandRow{"report", "write one archive for a bug report, without secrets", make_command<BugReport>},
-    CommandRow{"restore", "bring a backup back, while lvsd is stopped", make_command<Restore>}};
+constexpr std::array kBackup{CommandRow{"backup", "save the configuration, keys, certificates, overrides and history",
+                                        "lvsctl backup /root/lvsd.tar.gz", make_command<BackUp>},
+                             CommandRow{"report", "write one archive for a bug report, without secrets",
+                                        "lvsctl report /root/report.tar.gz", make_command<BugReport>},
+                             CommandRow{"restore", "bring a backup back, while lvsd is stopped",
+                                        "lvsctl restore /root/lvsd.tar.gz", make_command<Restore>}};
 
 }  // namespace
 

@@ -175,9 +175,11 @@ public:
 };
 
 constexpr std::array kClients{
-    CommandRow{"clients", "list the heaviest, the limited and the blocked clients", make_command<ListClients>},
-    CommandRow{"block", "keep a client from all services, on all directors", make_command<BlockClient>},
-    CommandRow{"unblock", "end a block", make_command<UnblockClient>}};
+    CommandRow{"clients", "list the heaviest, the limited and the blocked clients",
+               "lvsctl clients web --sort requests", make_command<ListClients>},
+    CommandRow{"block", "keep a client from all services, on all directors",
+               "lvsctl block 203.0.113.0/24 --for 1h --reason scraper", make_command<BlockClient>},
+    CommandRow{"unblock", "end a block", "lvsctl unblock 203.0.113.0/24", make_command<UnblockClient>}};
 
 }  // namespace
 

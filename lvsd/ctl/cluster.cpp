@@ -191,14 +191,17 @@ private:
 };
 
 constexpr std::array kCluster{
-    CommandRow{"takeover", "serve although the master and the witness are both gone", make_command<Takeover>},
-    CommandRow{"cluster", "list the members of the cluster, or change them", make_command<ListMembers>},
+    CommandRow{"takeover", "serve although the master and the witness are both gone", "lvsctl takeover --force",
+               make_command<Takeover>},
+    CommandRow{"cluster", "list the members of the cluster, or change them", "lvsctl cluster",
+               make_command<ListMembers>},
     CommandRow{"cluster init", "make a cluster, and print the token with which a director joins it",
-               make_command<Init>},
+               "lvsctl cluster init --address 192.0.2.2", make_command<Init>},
     CommandRow{"cluster join", "get the key, the configuration, the certificates and the overrides of a cluster",
-               make_command<JoinCluster>},
-    CommandRow{"cluster remove", "remove a member, and change the key", make_command<RemoveMember>},
-    CommandRow{"cluster rekey", "change the key on all members", make_command<Rekey>},
+               "lvsctl cluster join 192.0.2.2", make_command<JoinCluster>},
+    CommandRow{"cluster remove", "remove a member, and change the key", "lvsctl cluster remove lb2",
+               make_command<RemoveMember>},
+    CommandRow{"cluster rekey", "change the key on all members", "lvsctl cluster rekey", make_command<Rekey>},
 };
 
 }  // namespace

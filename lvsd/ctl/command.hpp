@@ -47,6 +47,7 @@ public:
 struct CommandRow {
     std::string_view name;  // "status"; "config check": a command in a group, which may be an earlier command
     std::string_view summary;
+    std::string_view example;            // a whole command line, for --help
     std::unique_ptr<Command> (*make)();  // null: a group that is no command itself
 };
 

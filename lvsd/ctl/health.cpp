@@ -47,8 +47,8 @@ private:
     bool is_live_ = false;
 };
 
-constexpr std::array kHealthCommands{
-    CommandRow{"health", "exit with 0 if this director works; for probes", make_command<HealthProbe>}};
+constexpr std::array kHealthCommands{CommandRow{"health", "exit with 0 if this director works; for probes",
+                                                "lvsctl health --live", make_command<HealthProbe>}};
 
 }  // namespace
 

@@ -10,6 +10,7 @@
 #include "lvsd/ctl/draft.hpp"
 #include "lvsd/ctl/outcome.hpp"
 #include "lvsd/ctl/remote.hpp"
+#include "lvsd/runtime/usage.hpp"
 #include "lvsd/runtime/user_folders.hpp"
 
 namespace {
@@ -37,6 +38,18 @@ constexpr HelpSection kHelp[] = {
     {"Set up", "cluster config import backup restore"},
 };
 
+// Commands that lvsctl no longer has, and the ones that do their jobs.
+struct Successor {
+    std::string_view removed;
+    std::string_view command;
+};
+
+constexpr Successor kSuccessors[] = {
+    {"watch", "lvsctl events --follow"}, {"services", "lvsctl status [NAME]"}, {"checks", "lvsctl status NAME"},
+    {"maintenance", "lvsctl drain"},     {"disable", "lvsctl drain --now"},    {"reinstate", "lvsctl enable"},
+    {"config new", "lvsd run --print"},
+};
+
 struct Frame {
     CLI::App app{
         "lvsctl: shows and changes the state of a running lvsd.\n"
@@ -61,6 +74,18 @@ void declare_common(Frame& frame) {
     frame.app.set_version_flag("--version", "lvsctl " LVSD_VERSION);
     frame.app.add_flag("--json", frame.context.json, "print JSON for programs");
     frame.app.add_flag("--no-pager", frame.no_pager, "print long tables without a pager");
+    frame.app.footer(
+        "`lvsctl help COMMAND` shows the options of a command, and an example.\n\n"
+        "Examples:\n"
+        "    lvsctl status\n"
+        "    lvsctl drain web/10.0.0.11:80 --wait\n"
+        "    lvsctl apply new.toml");
+}
+
+// The example is indented more than a command, so that the shells' completions do not take it for one.
+void add_example(CLI::App& app, std::string_view example) {
+    const auto notes = app.get_footer();
+    app.footer(fmt::format("{}{}Example:\n    {}", notes, notes.empty() ? "" : "\n\n", example));
 }
 
 // The subcommand `name`, which is added if it is new. "config check" is the subcommand "check" of "config".
@@ -81,13 +106,16 @@ void declare_commands(Frame& frame) {
     for (const auto table : kTables)
         for (const auto& row : table()) {
             auto* app = place_of(frame, std::string(row.name))->description(std::string(row.summary));
+            app->footer(std::string());  // CLI11 has copied the footer of the parent.
             if (row.make == nullptr) {
                 app->require_subcommand(1);
+                add_example(*app, row.example);
                 continue;
             }
             auto* command = frame.commands.emplace_back(row.make()).get();
             app->add_flag("--json", frame.context.json, "print JSON for programs");
             command->declare(*app);
+            add_example(*app, row.example);
             app->final_callback([&frame, command] {
                 if (frame.chosen == nullptr) frame.chosen = command;  // a command comes before its group
             });
@@ -113,27 +141,33 @@ int run(Frame& frame, std::span<char*> words) {
     return frame.chosen->run(frame.context);
 }
 
-// CLI11 calls an unknown command a missing one.
-int report_usage(const Frame& frame, const CLI::ParseError& error) {
-    const auto unknown = frame.app.remaining();
-    const auto groups = frame.app.get_subcommands();
-    const auto& last = groups.empty() ? frame.app : *groups.front();
-    const bool lacks_command = last.get_require_subcommand_min() > last.get_subcommands().size();
-    const bool is_unknown = lacks_command && !unknown.empty() && !unknown[0].starts_with('-');
-    return ctl::report_failure(
-        (is_unknown ? "there is no command " + unknown[0] : error.what()) + "\nRun with --help for more information.",
-        ctl::kUsage);
+std::string explain_word(const CLI::App& app, const std::string& word) {
+    const auto groups = app.get_subcommands();
+    const auto name = groups.empty() ? word : groups.front()->get_name() + ' ' + word;
+    for (const auto& [removed, command] : kSuccessors)
+        if (name == removed) return fmt::format("there is no command {}; use `{}`", name, command);
+    return explain_unknown_word(app, word);
+}
+
+// Answers a command line that runs no command: it asks for help, or it is wrong.
+int report_usage(Frame& frame, const CLI::ParseError& error, std::span<char*> words) {
+    // In `lvsctl help drain` the parser skips the word help, and still finds the command.
+    auto unknown = unknown_words(frame.app);
+    const bool has_word_help = std::erase(unknown, "help") != 0;
+    if (unknown.empty() && has_word_help) return frame.app.exit(CLI::CallForHelp());
+    if (unknown.empty() && error.get_exit_code() == 0) return frame.app.exit(error);
+
+    frame.context.json = std::ranges::count(words, std::string_view("--json")) != 0;
+    const std::string text = unknown.empty() ? error.what() : explain_word(frame.app, unknown.front());
+    return ctl::report_failure(text + "\nRun with --help for more information.", ctl::kUsage);
 }
 
 int parse_and_run(Frame& frame, std::span<char*> words) {
     try {
         frame.app.parse(static_cast<int>(words.size()), words.data());
         return run(frame, words);
-    } catch (const CLI::Success& help) {
-        return frame.app.exit(help);
     } catch (const CLI::ParseError& error) {
-        frame.context.json = std::ranges::count(words, std::string_view("--json")) != 0;
-        return report_usage(frame, error);
+        return report_usage(frame, error, words);
     } catch (const std::exception& error) {  // Boost.JSON throws if an answer lacks a member
         return ctl::report_failure(std::string(error.what()) +
                                    "\nlvsd and lvsctl may have different versions: run lvsctl version.");

@@ -62,8 +62,9 @@ private:
     bool waits_ = false;
 };
 
-constexpr std::array kRenew{
-    CommandRow{"certificates renew", "order certificates by ACME again, now", make_command<RenewCertificates>}};
+constexpr std::array kRenew{CommandRow{"certificates renew", "order certificates by ACME again, now",
+                                       "lvsctl certificates renew www.example.org --wait",
+                                       make_command<RenewCertificates>}};
 
 }  // namespace
 

@@ -203,13 +203,15 @@ public:
 };
 
 constexpr std::array kShow{
-    CommandRow{"status", "show the directors, the alerts, and the services", make_command<Status>},
-    CommandRow{"services", "list the virtual services", make_command<Services>},
-    CommandRow{"servers", "list the servers", make_command<Servers>},
-    CommandRow{"routers", "list the virtual routers", make_command<Routers>},
-    CommandRow{"checks", "list the health checks", make_command<Checks>},
-    CommandRow{"certificates", "list the certificates with their expiry and origin", make_command<Certificates>},
-    CommandRow{"version", "show the versions of lvsctl and of the running lvsd", make_command<Version>},
+    CommandRow{"status", "show the directors, the alerts, and the services", "lvsctl status web", make_command<Status>},
+    CommandRow{"services", "list the virtual services", "lvsctl services --down", make_command<Services>},
+    CommandRow{"servers", "list the servers", "lvsctl servers --service web --down", make_command<Servers>},
+    CommandRow{"routers", "list the virtual routers", "lvsctl routers --state master", make_command<Routers>},
+    CommandRow{"checks", "list the health checks", "lvsctl checks --down", make_command<Checks>},
+    CommandRow{"certificates", "list the certificates with their expiry and origin", "lvsctl certificates",
+               make_command<Certificates>},
+    CommandRow{"version", "show the versions of lvsctl and of the running lvsd", "lvsctl version",
+               make_command<Version>},
 };
 
 }  // namespace

@@ -141,7 +141,7 @@ private:
 
 constexpr std::array kSwitchover{
     CommandRow{"switchover", "a planned failover: check the other director first, and wait until it is master",
-               make_command<Switchover>}};
+               "lvsctl switchover --timeout 30s", make_command<Switchover>}};
 
 }  // namespace
 

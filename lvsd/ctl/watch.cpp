@@ -159,7 +159,7 @@ private:
 };
 
 constexpr std::array kWatch{
-    CommandRow{"watch", "show events as they happen", make_command<Watch>},
+    CommandRow{"watch", "show events as they happen", "lvsctl watch", make_command<Watch>},
 };
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 
+#include "lvsd/base/suggest.hpp"
 #include "lvsd/import/formats.hpp"
 #include "lvsd/import/keepalived.hpp"
 
@@ -178,8 +179,7 @@ void drop_unknown(const Statement& statement, Block block, const Handlers& handl
         known.emplace_back(word);
     for (const auto& row : kKeywords)
         if (row.block == block) std::ranges::move(split_command(row.words), std::back_inserter(known));
-    const auto hint =
-        config::suggest(statement.keyword(), std::vector<std::string_view>(known.begin(), known.end()), '`');
+    const auto hint = suggest(statement.keyword(), std::vector<std::string_view>(known.begin(), known.end()), '`');
     if (!statement.has_block)
         return scope.drop(statement, false,
                           fmt::format("keepalived ignores the unknown word `{}`{}", statement.keyword(), hint));

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "ipvs/sync.hpp"
+#include "lvsd/base/suggest.hpp"
 #include "lvsd/firewall/firewall.hpp"
 #include "lvsd/model/late_binding.hpp"
 #include "lvsd/preflight/hidden_clients.hpp"
@@ -88,7 +89,7 @@ private:
         std::set<std::string_view> told;
         const auto check = [&](const std::string& table, const std::string& interface) {
             if (interface.empty() || facts_.interfaces.contains(interface) || !told.insert(interface).second) return;
-            auto hint = config::suggest(interface, known, '"');
+            auto hint = suggest(interface, known, '"');
             if (hint.empty()) hint = "; while it is missing, this director cannot be master";
             add(model::HostFault::missing_interface,
                 fmt::format("[virtual_router.{}]: this machine has no interface {} now{}", table, interface, hint));

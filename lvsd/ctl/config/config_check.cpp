@@ -89,10 +89,11 @@ private:
 };
 
 constexpr std::array kConfig{
-    CommandRow{"config", "check a configuration file", nullptr},
-    CommandRow{"config check", "check a configuration file and print every error in it", make_command<ConfigCheck>},
+    CommandRow{"config", "check a configuration file", "lvsctl config check new.toml", nullptr},
+    CommandRow{"config check", "check a configuration file and print every error in it",
+               "lvsctl config check --strict new.toml", make_command<ConfigCheck>},
     CommandRow{"import", "print the configuration of keepalived, HAProxy, ldirectord or ipvsadm as lvsd.toml",
-               make_command<Import>},
+               "lvsctl import /etc/keepalived/keepalived.conf > lvsd.toml", make_command<Import>},
 };
 
 }  // namespace

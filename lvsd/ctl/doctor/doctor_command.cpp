@@ -116,7 +116,7 @@ private:
 };
 
 constexpr std::array kDoctor{
-    CommandRow{"doctor", "find what is wrong with this director, and the command that fixes it",
+    CommandRow{"doctor", "find what is wrong with this director, and the command that fixes it", "lvsctl doctor",
                make_command<DoctorCommand>},
 };
 

@@ -134,7 +134,8 @@ private:
 };
 
 constexpr std::array kEventsCommands{
-    CommandRow{"events", "show what has happened on all directors, and who did it", make_command<EventsCommand>},
+    CommandRow{"events", "show what has happened on all directors, and who did it",
+               "lvsctl events --since 2h --object web", make_command<EventsCommand>},
 };
 
 }  // namespace

@@ -121,7 +121,7 @@ public:
 };
 
 constexpr std::array kTop{
-    CommandRow{"top", "show the busiest services live, and drain servers", make_command<TopCommand>},
+    CommandRow{"top", "show the busiest services live, and drain servers", "lvsctl top", make_command<TopCommand>},
 };
 
 }  // namespace

@@ -165,7 +165,8 @@ private:
 };
 
 constexpr std::array kTrace{
-    CommandRow{"trace", "show which server a client gets, and why", make_command<TraceCommand>},
+    CommandRow{"trace", "show which server a client gets, and why", "lvsctl trace 203.0.113.7 web",
+               make_command<TraceCommand>},
 };
 
 }  // namespace

@@ -21,6 +21,9 @@ Prints a keepalived.conf, a haproxy.cfg, both, an ldirectord.cf or the output of
   --host HOST  keep the lines for this host (@HOST); default: this machine's name
   -h, --help   show this text
   --version    show the version
+
+Example:
+    lvsd-import /etc/keepalived/keepalived.conf > lvsd.toml
 )";
 
 std::string short_host_name() {

@@ -9,6 +9,7 @@
 #include <string>
 #include <thread>
 
+#include "lvsd/runtime/usage.hpp"
 #include "lvsd/snmp/io/io.hpp"
 
 int main(int argc, char** argv) {
@@ -20,7 +21,8 @@ int main(int argc, char** argv) {
         ->type_name("ADDRESS");
     app.add_option("--router-id", router_id, "the value of routerId; default: the name of the director")
         ->type_name("NAME");
-    CLI11_PARSE(app, argc, argv);
+    app.footer("Example:\n    lvsd-snmp --agentx tcp:localhost:705");
+    if (const auto status = lvs::parse_command_line(app, argc, argv)) return *status;
 
     std::signal(SIGPIPE, SIG_IGN);
     // net-snmp needs no MIB files and no certificates here, and would complain of them.
