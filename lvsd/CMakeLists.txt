@@ -33,7 +33,7 @@ find_package(CLI11 REQUIRED)
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 add_executable(lvsd main.cpp run/run.cpp run/io/command.cpp)
 target_link_libraries(lvsd PRIVATE lvs_director_io CLI11::CLI11 Boost::json)
-target_compile_definitions(lvsd PRIVATE LVSD_LIBEXECDIR="${LVSD_LIBEXECDIR}" LVSD_BINDIR="${CMAKE_INSTALL_FULL_BINDIR}")
+target_compile_definitions(lvsd PRIVATE LVSD_LIBEXECDIR="${LVSD_LIBEXECDIR}")
 install(TARGETS lvsd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 
 # The programs of a running director. The demo builds only these.

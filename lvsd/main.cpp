@@ -8,9 +8,7 @@
 
 #include <CLI/CLI.hpp>
 #include <array>
-#include <cerrno>
 #include <cstdio>
-#include <cstring>
 #include <filesystem>
 #include <set>
 
@@ -22,7 +20,6 @@
 #include "lvsd/dbus/io/dbus.hpp"
 #include "lvsd/director/io/run.hpp"
 #include "lvsd/run/io/command.hpp"
-#include "lvsd/runtime/exec_words.hpp"
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/state/alert_reference.hpp"
 #include "lvsd/state/state.hpp"
@@ -46,21 +43,19 @@ struct Arguments {
     bool supervise = false;
     std::uint32_t exabgp = 0;
     std::string print_interface;
-    std::vector<std::string> import;
-    std::string import_host;
     bool json = false;
     std::string log_level = "info";
     lvs::run::Request run_request;
     bool print_run_config = false;
 };
 
-// Finds a helper such as lvsd-checker: beside lvsd in a build tree, in `folder` once installed.
-std::string find_program(const std::string& name, const std::string& folder = LVSD_LIBEXECDIR) {
+// Finds a helper such as lvsd-checker: beside lvsd in a build tree, in libexec once installed.
+std::string find_program(const std::string& name) {
     std::error_code error;
     const auto self = std::filesystem::read_symlink("/proc/self/exe", error);
     const auto sibling = self.parent_path() / name;
     if (!error && std::filesystem::exists(sibling, error)) return sibling;
-    return folder + "/" + name;
+    return LVSD_LIBEXECDIR "/" + name;
 }
 
 std::string node_name() {
@@ -86,14 +81,12 @@ void declare(CLI::App& cli, Arguments& arguments) {
     cli.add_flag("--lenient", arguments.lenient, "with --check: only warn if this machine keeps clients from a service")
         ->needs(check);
     cli.add_flag("--strict", arguments.strict, "with --check: exit with 1 also if there are warnings")->needs(check);
-    auto* run_check = cli.add_option("--run-check", arguments.run_check.server,
-                                     "run the health check of this server once and exit: 0 passed, 1 failed")
-                          ->type_name("SERVICE/SERVER");
-    cli.add_option("--nth", arguments.run_check.nth, "with --run-check: which of its checks")
-        ->check(CLI::Range(1, 16).description(""))
-        ->needs(run_check);
-    cli.add_option("--mark", arguments.run_check.mark, "with --run-check: the firewall mark of a check with `via`")
-        ->needs(run_check);
+
+    // These options are hidden, because only `lvsctl run-check` passes them.
+    cli.add_option("--run-check", arguments.run_check.server)->group("");
+    cli.add_option("--nth", arguments.run_check.nth)->check(CLI::Range(1, 16))->group("");
+    cli.add_option("--mark", arguments.run_check.mark)->group("");
+
     cli.add_flag("--print-effective", arguments.print_effective, "print the configuration with every default and exit");
     cli.add_flag("--print-schema", arguments.print_schema, "print the JSON schema of the configuration and exit");
     cli.add_flag("--print-manual", arguments.print_manual, "print the manual page lvsd.toml(5) and exit");
@@ -101,12 +94,6 @@ void declare(CLI::App& cli, Arguments& arguments) {
     cli.add_option("--print-dbus-interface", arguments.print_interface,
                    "print the introspection XML of this D-Bus interface of lvsd and exit")
         ->type_name("NAME");
-    cli.add_option("--import", arguments.import,
-                   "print this keepalived.conf, haproxy.cfg, ldirectord.cf or output of ipvsadm -S as lvsd.toml and "
-                   "exit: see lvsctl import")
-        ->type_name("FILE");
-    cli.add_option("--import-host", arguments.import_host, "with --import: keep the lines for this host (@HOST)")
-        ->type_name("HOST");
     cli.add_flag("--clean-up", arguments.clean_up,
                  "remove the virtual addresses that a killed lvsd left behind and exit");
     cli.add_flag("--supervise", arguments.supervise,
@@ -224,18 +211,6 @@ int print_interface(const std::string& name) {
     return xml.empty() ? 1 : 0;
 }
 
-// Returns only if lvsd-import cannot be started.
-int become_importer(const Arguments& arguments) {
-    std::vector<std::string> words{find_program("lvsd-import", LVSD_BINDIR)};
-    if (!arguments.import_host.empty()) words.push_back("--host=" + arguments.import_host);
-    words.emplace_back("--");
-    words.insert(words.end(), arguments.import.begin(), arguments.import.end());
-    const auto argv = lvs::exec_words(words);
-    ::execv(argv.front(), argv.data());
-    fmt::print(stderr, "lvsd: cannot run {}: {}\n", words.front(), std::strerror(errno));
-    return 1;
-}
-
 int run_with_config(const Arguments& arguments) {
     auto loaded = lvs::director::load_at_start(arguments.options);
     if (!arguments.run_check.server.empty()) {
@@ -267,7 +242,6 @@ int run_with_config(const Arguments& arguments) {
 }
 
 int run(const Arguments& arguments) {
-    if (!arguments.import.empty()) return become_importer(arguments);
     if (arguments.print_schema) {
         fmt::print("{}\n", lvs::config::json_schema(lvs::checkers::kinds()));
         return 0;

@@ -123,7 +123,7 @@ Result<PlanPtr> make_script(const Params& params) {
 const Kind kScript{
     {.kind = "script",
      .doc = "Runs a program. The check succeeds if the program exits with status 0. After `timeout`, lvsd kills it "
-            "with its process group. `lvsctl checks --history` shows the first line and the end of its output. "
+            "with its process group. `lvsctl status SERVER` shows the first line and the end of its output. "
             "If the program cannot be started, the health of the server does not change.",
      .keys = kScriptKeys,
      .needs_port = false,

@@ -26,7 +26,7 @@ _lvsctl() {
     operand=$(sed -n '/^Positionals:/,/^$/s/^  \([A-Z]*\) .*/\1/p' <<<"$help" | sed -n "$((typed + 1))p")
     case $option in
         --socket) operand=FILE ;;
-        --service) values=$(_lvsctl_names services '$1') ;;
+        --service) values=$(_lvsctl_names servers '$1') ;;
         --router) values=$(_lvsctl_names routers '$1') ;;
         --server) values=$(_lvsctl_names servers '$2') ;;
         ?*) values=$(sed -n "s/^ *$option .*{\([a-z0-9,-]*\)}.*/\1/p" <<<"$help" | tr , '\n') operand= ;;
@@ -34,7 +34,7 @@ _lvsctl() {
             values=$(_lvsctl_commands "$help")
             case $operand in
                 SERVER) values=$(_lvsctl_names servers '$1 "/" $2') ;;
-                SERVICE) values=$(_lvsctl_names services '$1') ;;
+                SERVICE | NAME) values=$(_lvsctl_names servers '$1') ;;
                 ROUTER) values=$(_lvsctl_names routers '$1') ;;
             esac
             [[ $current == -* || -z $values$operand ]] && values=$(_lvsctl_options "$help") operand=
@@ -53,7 +53,7 @@ _lvsctl_commands() {
 }
 _lvsctl_options() {
     printf '%s\n' --socket --system --host --no-pager
-    grep -oE '^  (-h,)?--[a-z-]+' <<<"$1" | sed 's/.*--/--/'
+    grep -oE '^  (-[a-z],)?--[a-z-]+' <<<"$1" | sed 's/.*--/--/'
 }
 _lvsctl_names() {
     lvsctl "${where[@]}" --no-pager "$1" 2>/dev/null | awk "NR > 1 { print $2 }" | sort -u

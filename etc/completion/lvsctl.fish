@@ -34,7 +34,7 @@ function __lvsctl_complete
         case --socket
             __fish_complete_path (commandline -ct)
         case --service
-            __lvsctl_names services '$1' $where
+            __lvsctl_names servers '$1' $where
         case --router
             __lvsctl_names routers '$1' $where
         case --server
@@ -46,8 +46,8 @@ function __lvsctl_complete
             switch "$operands[$typed]"
                 case SERVER
                     __lvsctl_names servers '$1 "/" $2' $where
-                case SERVICE
-                    __lvsctl_names services '$1' $where
+                case SERVICE NAME
+                    __lvsctl_names servers '$1' $where
                 case ROUTER
                     __lvsctl_names routers '$1' $where
                 case FILE
@@ -56,7 +56,7 @@ function __lvsctl_complete
                     __lvsctl_commands $help
             end
             printf '%s\n' --socket --system --host --no-pager
-            printf '%s\n' $help | grep -oE -- '^  (-h,)?--[a-z-]+' | sed 's/.*--/--/'
+            printf '%s\n' $help | grep -oE -- '^  (-[a-z],)?--[a-z-]+' | sed 's/.*--/--/'
     end
 end
 complete -c lvsctl -f -a '(__lvsctl_complete)'

@@ -150,7 +150,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "server {{ $labels.server }} of {{ $labels.service }} is down"
-          description: "Run lvsctl checks --server {{ $labels.server }} to see the reason."
+          description: "Run lvsctl status {{ $labels.server }} to see the reason."
 
       - alert: LvsdTwoPrimaries
         expr: lvsd_alert{kind="two-primaries"} > 0

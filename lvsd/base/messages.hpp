@@ -57,4 +57,16 @@ inline constexpr EventId override_lost{"override-lost", "5c0d2b8bb1a94d0f8f1d5c8
 inline constexpr EventId server_outlier{"server-outlier", "3e9a41c7d5b2489f9c60a7f21b84de53"};
 inline constexpr EventId host_name{"host-name", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e81"};
 
+// Every event above. `lvsctl events --event` accepts only their names.
+// clang-format off
+inline constexpr const EventId* kAll[] = {
+    &start, &stop, &reload, &reload_refused, &vrrp_state, &vrrp_problem, &address_conflict, &claim,
+    &connections_reset, &tracker_state, &self_check, &check_state, &worker_lost, &worker_ready, &ipvs_applied,
+    &ipvs_failed, &ipvs_drift, &ipvs_taken_over, &ipvs_setting, &ipvs_full, &caught_up, &service_state, &server_state,
+    &server_failing, &ipvs_no_effect, &announcement, &announce_failed, &override_changed, &notify_failed,
+    &notify_lost, &metrics_failed, &listen_failed, &certificate_failed, &certificate_renewed, &bus_lost, &bus_ready,
+    &service_quorum, &service_panic, &alert, &check_accept_local, &log_lost, &peer_state, &two_masters, &peer_config,
+    &cluster, &override_lost, &server_outlier, &host_name};
+// clang-format on
+
 }  // namespace lvs::ev

@@ -53,7 +53,7 @@ The name of the event: vrrp\-state, service\-state, server\-state, ...
 .TP
 .B LVSD_SEQUENCE
 The number of the event, as in
-.B lvsctl watch
+.B lvsctl events \-f
 and in the journal.
 .TP
 .B LVSD_TIME_US

@@ -129,7 +129,8 @@ protected:
                      "apply it even if it removes many servers, or the last server or certificate of a service, or "
                      "replaces a file that was edited on another director, or a member could not balance traffic");
         declare_dry_run(app, is_dry_run_);
-        auto* local = app.add_flag("--local", is_local_, "only on this director");
+        auto* local =
+            app.add_flag("--local", is_local_, "only on this director; unlike after reload, no member takes it later");
         app.add_flag("--partial", is_partial_, "go on without members that cannot be reached; they catch up later")
             ->excludes(local);
         app.add_option("--confirm", confirm_, "go back after this time, unless lvsctl confirm follows")

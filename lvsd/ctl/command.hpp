@@ -58,7 +58,6 @@ std::unique_ptr<Command> make_command() {
 
 // The tables, each in the file that implements its commands.
 [[nodiscard]] std::span<const CommandRow> show_commands();        // show.cpp
-[[nodiscard]] std::span<const CommandRow> watch_commands();       // watch.cpp
 [[nodiscard]] std::span<const CommandRow> events_commands();      // events_command.cpp
 [[nodiscard]] std::span<const CommandRow> apply_commands();       // apply.cpp
 [[nodiscard]] std::span<const CommandRow> cluster_commands();     // cluster.cpp

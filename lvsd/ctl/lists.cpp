@@ -23,14 +23,8 @@ bool has_state(const Filter& filter, E state) {
 bool works(const RouterInstance& instance) {
     return instance.state == RouterState::master || instance.state == RouterState::backup;
 }
-bool works(const Service& service) {
-    return service.state == ServiceState::up;
-}
 bool works(const Server& server) {
     return server.state == ServerState::up || server.state == ServerState::standby;
-}
-bool works(const Check& check) {
-    return check.state == CheckState::up;
 }
 
 template <class T>
@@ -59,36 +53,14 @@ private:
 // Each for_...() returns the line about the rows that the limit left out, or nothing.
 
 template <class F>
-void each_service(const Snapshot& snapshot, const Filter& filter, F visit) {
-    for (const auto& service : snapshot.services)
-        if (matches(filter.services, service.name)) visit(service);
-}
-
-template <class F>
-void each_server(const Snapshot& snapshot, const Filter& filter, F visit) {
-    each_service(snapshot, filter, [&](const Service& service) {
-        for (const auto& server : service.servers)
-            if (matches(filter.servers, to_string(server.address)) ||
-                (!server.name.empty() && matches(filter.servers, server.name)))
-                visit(service, server);
-    });
-}
-
-template <class F>
-std::string for_services(const Snapshot& snapshot, const Filter& filter, F visit) {
-    Room room(filter);
-    each_service(snapshot, filter, [&](const Service& service) {
-        if (passes(filter, service) && room.take()) visit(service);
-    });
-    return room.tail();
-}
-
-template <class F>
 std::string for_servers(const Snapshot& snapshot, const Filter& filter, F visit) {
     Room room(filter);
-    each_server(snapshot, filter, [&](const Service& service, const Server& server) {
-        if (passes(filter, server) && room.take()) visit(service, server);
-    });
+    for (const auto& service : snapshot.services) {
+        if (!matches(filter.services, service.name)) continue;
+        for (const auto& server : service.servers)
+            if (has_name(service, server, filter.servers) && passes(filter, server) && room.take())
+                visit(service, server);
+    }
     return room.tail();
 }
 
@@ -99,16 +71,6 @@ std::string for_instances(const Snapshot& snapshot, const Filter& filter, F visi
         for (const auto& instance : router.instances)
             if (matches(filter.routers, router.name) && passes(filter, instance) && room.take())
                 visit(router, instance);
-    return room.tail();
-}
-
-template <class F>
-std::string for_checks(const Snapshot& snapshot, const Filter& filter, F visit) {
-    Room room(filter);
-    each_server(snapshot, filter, [&](const Service& service, const Server& server) {
-        for (const auto& check : server.checks)
-            if (passes(filter, check) && room.take()) visit(service, server, check);
-    });
     return room.tail();
 }
 
@@ -133,14 +95,24 @@ private:
 
 }  // namespace
 
-std::string services_json(const Snapshot& snapshot, const Filter& filter) {
-    List list;
-    (void)for_services(snapshot, filter, [&](const Service& service) {
-        auto alone = service;
-        alone.servers.clear();
-        list.add({}, to_json(alone));
-    });
-    return list.done();
+std::vector<std::string> names_of(const Service& service, const Server& server) {
+    std::vector<std::string> names;
+    for (const auto& name : {server.name, to_string(server.address), to_string(server.address.address)}) {
+        if (name.empty()) continue;
+        names.push_back(name);
+        names.push_back(service.name + '/' + name);
+    }
+    return names;
+}
+
+bool has_name(const Service& service, const Server& server, const std::vector<std::string>& patterns) {
+    if (patterns.empty()) return true;
+
+    // Only a pattern with a slash applies to the service. Otherwise web* would match every server of the service web.
+    for (const auto& name : names_of(service, server))
+        for (const auto& pattern : patterns)
+            if (pattern.contains('/') == name.contains('/') && matches({pattern}, name)) return true;
+    return false;
 }
 
 std::string servers_json(const Snapshot& snapshot, const Filter& filter) {
@@ -159,46 +131,7 @@ std::string routers_json(const Snapshot& snapshot, const Filter& filter) {
     return list.done();
 }
 
-std::string checks_json(const Snapshot& snapshot, const Filter& filter) {
-    List list;
-    (void)for_checks(snapshot, filter, [&](const Service& service, const Server& server, const Check& check) {
-        list.add({{"service", service.name}, {"server", to_string(server.address)}}, to_json(check));
-    });
-    return list.done();
-}
-
 // ---- tables
-
-std::string services_table(const Snapshot& snapshot, const Filter& filter, const View& view) {
-    Table table({{"SERVICE"},
-                 {"ADDRESS"},
-                 {"STATE"},
-                 {"SINCE", true},
-                 {"UP", true},
-                 {"SCHEDULER"},
-                 {"ACTIVE", true},
-                 {"INACTIVE", true},
-                 {"CONN/S", true},
-                 {"IN", true},
-                 {"OUT", true},
-                 {"REASON"}},
-                {"INACTIVE", "SCHEDULER", "OUT", "IN", "ACTIVE"});
-    const auto tail = for_services(snapshot, filter, [&](const Service& service) {
-        table.add({{service.name, Style::bold},
-                   {match_text(service)},
-                   state_cell(service.state),
-                   since_cell(service.since, view.now),
-                   {fmt::format("{}/{}", service.servers_up, service.servers_total)},
-                   {scheduler_text(service)},
-                   number_cell(service.active_connections),
-                   number_cell(service.inactive_connections),
-                   number_cell(service.traffic.connection_rate),
-                   {rate_text(service.traffic.in_byte_rate), Style::dim},
-                   {rate_text(service.traffic.out_byte_rate), Style::dim},
-                   {service.reason, Style::dim}});
-    });
-    return table.render(view.color, view.width) + tail;
-}
 
 std::string servers_table(const Snapshot& snapshot, const Filter& filter, const View& view) {
     Table table({{"SERVICE"},
@@ -317,7 +250,6 @@ void add_history(Table& table, const Check& check, const View& view) {
         const auto& change = check.history[i - 1];
         table.add({blank(),
                    blank(),
-                   blank(),
                    {"  before", Style::dim},
                    state_cell(change.state),
                    since_cell(change.at, view.now),
@@ -330,7 +262,6 @@ void add_history(Table& table, const Check& check, const View& view) {
     }
     if (!check.output.empty())
         table.add({blank(),
-                   blank(),
                    blank(),
                    {"  wrote", Style::dim},
                    blank(),
@@ -345,10 +276,11 @@ void add_history(Table& table, const Check& check, const View& view) {
 
 }  // namespace
 
-std::string checks_table(const Snapshot& snapshot, const Filter& filter, const View& view) {
-    Table table({{"SERVICE"},
-                 {"SERVER"},
-                 {"KIND"},
+std::string checks_table(const Service& service, CheckDetail detail, const View& view) {
+    if (std::ranges::all_of(service.servers, [](const Server& server) { return server.checks.empty(); })) return "";
+
+    Table table({{"SERVER"},
+                 {"CHECK"},
                  {"TARGET"},
                  {"STATE"},
                  {"SINCE", true},
@@ -359,10 +291,9 @@ std::string checks_table(const Snapshot& snapshot, const Filter& filter, const V
                  {"FAILED", true},
                  {"REASON"}},
                 {"LAG", "RUNS", "LAST RUN", "TARGET", "FAILED"});
-    const auto tail =
-        for_checks(snapshot, filter, [&](const Service& service, const Server& server, const Check& check) {
-            table.add({{service.name, Style::bold},
-                       {server.title()},
+    for (const auto& server : service.servers) {
+        for (const auto& check : server.checks) {
+            table.add({{server.title()},
                        {check.kind},
                        {check.target},
                        state_cell(check.state),
@@ -373,9 +304,10 @@ std::string checks_table(const Snapshot& snapshot, const Filter& filter, const V
                        number_cell(check.runs),
                        number_cell(check.failures),
                        {check.reason, Style::dim}});
-            if (filter.history) add_history(table, check, view);
-        });
-    return table.render(view.color, view.width) + tail;
+            if (detail == CheckDetail::history) add_history(table, check, view);
+        }
+    }
+    return table.render(view.color, view.width);
 }
 
 }  // namespace lvs::ctl

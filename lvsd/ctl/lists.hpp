@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The lists of services, servers, routers and checks, filtered, as a table for people or as JSON. Pure. Private to
+// The lists of servers, routers and checks, filtered, as a table for people or as JSON. Pure. Private to
 // lvs_ctl.
 //
-// A JSON list has one object per row. The object begins with the names of its parents (`service`, `server`, `router`).
+// A JSON list has one object per row. The object begins with the names of its parents (`service`, `router`).
 // Then it has the members that Describe() gives it (lvsd/dbus/api.md), without the objects that have a list of their
 // own.
 #pragma once
@@ -23,19 +23,25 @@ struct Filter {
     std::vector<std::string> states = {};
     bool down = false;        // only objects that do not work
     bool overridden = false;  // only servers with an override set by an operator
-    bool history = false;     // the table of checks also has earlier changes and the output of scripts; JSON always has
     std::size_t limit = 0;    // the largest number of rows; 0: all
 };
 
-[[nodiscard]] std::string services_table(const state::Snapshot& snapshot, const Filter& filter, const View& view);
+// Returns the names by which a person can mean a server: its `name`, ADDRESS:PORT and ADDRESS, each also after SERVICE/.
+[[nodiscard]] std::vector<std::string> names_of(const state::Service& service, const state::Server& server);
+// Returns whether one of those names matches one of the patterns, or there is no pattern.
+[[nodiscard]] bool has_name(const state::Service& service, const state::Server& server,
+                            const std::vector<std::string>& patterns);
+
+// `history` adds the earlier changes of each check, and the output of its script.
+enum class CheckDetail : std::uint8_t { last_result, history };
+// Returns the checks of the servers of `service`; the text is empty if they have none.
+[[nodiscard]] std::string checks_table(const state::Service& service, CheckDetail detail, const View& view);
+
 [[nodiscard]] std::string servers_table(const state::Snapshot& snapshot, const Filter& filter, const View& view);
 [[nodiscard]] std::string routers_table(const state::Snapshot& snapshot, const Filter& filter, const View& view);
-[[nodiscard]] std::string checks_table(const state::Snapshot& snapshot, const Filter& filter, const View& view);
 [[nodiscard]] std::string certificates_table(const state::Snapshot& snapshot, const View& view);  // certificates.cpp
 
-[[nodiscard]] std::string services_json(const state::Snapshot& snapshot, const Filter& filter);
 [[nodiscard]] std::string servers_json(const state::Snapshot& snapshot, const Filter& filter);
 [[nodiscard]] std::string routers_json(const state::Snapshot& snapshot, const Filter& filter);
-[[nodiscard]] std::string checks_json(const state::Snapshot& snapshot, const Filter& filter);
 
 }  // namespace lvs::ctl

@@ -16,15 +16,6 @@
 namespace lvs::ctl {
 namespace {
 
-// Finds lvsd: beside lvsctl in a build tree, in ../sbin once installed.
-std::string find_lvsd() {
-    std::error_code error;
-    const auto self = std::filesystem::read_symlink("/proc/self/exe", error);
-    for (const auto& place : {self.parent_path() / "lvsd", self.parent_path().parent_path() / "sbin" / "lvsd"})
-        if (!error && ::access(place.c_str(), X_OK) == 0) return place;
-    return "lvsd";  // in PATH
-}
-
 // Reads a file from its beginning, and closes it.
 std::string take_text(int fd) {
     std::string out;
@@ -33,17 +24,6 @@ std::string take_text(int fd) {
         out.append(chunk.data(), static_cast<std::size_t>(got));
     ::close(fd);
     return out;
-}
-
-int become(const std::string& program, std::vector<std::string> arguments) {
-    arguments.insert(arguments.begin(), program);
-    std::vector<char*> argv;
-    for (auto& argument : arguments)
-        argv.push_back(argument.data());
-    argv.push_back(nullptr);
-    ::execvp(argv.front(), argv.data());
-    fmt::print(stderr, "lvsctl: cannot run {}: {}\n", arguments.front(), std::strerror(errno));
-    return kFailed;
 }
 
 LvsdOutput run_and_wait(const std::string& program, std::vector<std::string> arguments) {
@@ -64,12 +44,27 @@ LvsdOutput run_and_wait(const std::string& program, std::vector<std::string> arg
 
 }  // namespace
 
-int become_lvsd(std::vector<std::string> arguments) {
-    return become(find_lvsd(), std::move(arguments));
+std::string find_program(const std::string& name) {
+    std::error_code error;
+    const auto self = std::filesystem::read_symlink("/proc/self/exe", error);
+    for (const auto& place : {self.parent_path() / name, self.parent_path().parent_path() / "sbin" / name})
+        if (!error && ::access(place.c_str(), X_OK) == 0) return place;
+    return name;
+}
+
+int become(const std::string& program, std::vector<std::string> arguments) {
+    arguments.insert(arguments.begin(), program);
+    std::vector<char*> argv;
+    for (auto& argument : arguments)
+        argv.push_back(argument.data());
+    argv.push_back(nullptr);
+    ::execvp(argv.front(), argv.data());
+    fmt::print(stderr, "lvsctl: cannot run {}: {}\n", arguments.front(), std::strerror(errno));
+    return kFailed;
 }
 
 LvsdOutput run_lvsd(std::vector<std::string> arguments) {
-    return run_and_wait(find_lvsd(), std::move(arguments));
+    return run_and_wait(find_program("lvsd"), std::move(arguments));
 }
 
 LvsdOutput run_tool(const std::string& name, std::vector<std::string> arguments) {

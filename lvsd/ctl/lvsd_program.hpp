@@ -11,8 +11,11 @@
 
 namespace lvs::ctl {
 
-// Becomes `lvsd ARGUMENTS`. Returns only if lvsd cannot be started: kFailed, after a message.
-[[nodiscard]] int become_lvsd(std::vector<std::string> arguments);
+// Returns the path of lvsd or lvsd-import: beside lvsctl or in ../sbin. Otherwise it returns `name`, for a search in PATH.
+[[nodiscard]] std::string find_program(const std::string& name);
+
+// Becomes `PROGRAM ARGUMENTS`. Returns only if the program cannot be started: kFailed, after a message.
+[[nodiscard]] int become(const std::string& program, std::vector<std::string> arguments);
 
 struct LvsdOutput {
     int status = -1;       // its exit status; -1: it was killed, or not started
@@ -22,7 +25,7 @@ struct LvsdOutput {
 [[nodiscard]] LvsdOutput run_lvsd(std::vector<std::string> arguments);
 // The same for a program in the folder of lvsd's helpers.
 [[nodiscard]] LvsdOutput run_helper(const std::string& name, std::vector<std::string> arguments);
-// The same for a program in PATH.
+// The same for any program, by its path or from PATH.
 [[nodiscard]] LvsdOutput run_tool(const std::string& name, std::vector<std::string> arguments);
 
 // A file without a name that child processes inherit. It is invalid after an error.

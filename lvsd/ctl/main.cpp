@@ -18,9 +18,9 @@ namespace {
 using namespace lvs;
 
 constexpr std::span<const ctl::CommandRow> (*kTables[])() = {
-    ctl::show_commands,  ctl::top_commands,    ctl::trace_commands,      ctl::doctor_commands,  ctl::watch_commands,
-    ctl::apply_commands, ctl::change_commands, ctl::switchover_commands, ctl::cluster_commands, ctl::config_commands,
-    ctl::renew_commands, ctl::backup_commands, ctl::health_commands,     ctl::events_commands,  ctl::client_commands};
+    ctl::show_commands,   ctl::top_commands,        ctl::trace_commands,   ctl::doctor_commands, ctl::apply_commands,
+    ctl::change_commands, ctl::switchover_commands, ctl::cluster_commands, ctl::config_commands, ctl::renew_commands,
+    ctl::backup_commands, ctl::health_commands,     ctl::events_commands,  ctl::client_commands};
 
 // The list of commands in --help. A command that is missing here comes last, under "Subcommands".
 struct HelpSection {
@@ -29,8 +29,8 @@ struct HelpSection {
 };
 
 constexpr HelpSection kHelp[] = {
-    {"Show the state", "status health top services servers routers checks certificates version"},
-    {"Find a fault", "doctor events trace watch report"},
+    {"Show the state", "status health top servers routers certificates version"},
+    {"Find a fault", "doctor events trace run-check report"},
     {"Change the configuration", "plan apply confirm history rollback reload"},
     {"Take servers out and in", "drain undrain maintenance disable enable weight reinstate server"},
     {"Find and stop a client", "clients block unblock"},

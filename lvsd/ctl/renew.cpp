@@ -15,7 +15,7 @@ namespace {
 class RenewCertificates : public Command {
 public:
     void declare(CLI::App& app) override {
-        app.add_option("NAME", host_, "a host, as `lvsctl certificates` shows it; default: all by ACME");
+        app.add_option("HOST", host_, "a host, as `lvsctl certificates` shows it; default: all by ACME");
         app.add_flag("--wait", waits_, "wait for the orders, and fail if one fails");
         app.footer("Each certificate gets a new private key. The present one serves until its successor has come.");
     }

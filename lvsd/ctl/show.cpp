@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The commands that show the state: status, services, servers, routers, checks, certificates, version.
+// The commands that show the state: status, servers, routers, certificates, version.
 #include <fmt/core.h>
 
 #include <array>
@@ -8,6 +8,7 @@
 #include <thread>
 
 #include <boost/json/serialize.hpp>
+#include "lvsd/base/suggest.hpp"
 #include "lvsd/ctl/command.hpp"
 #include "lvsd/ctl/lists.hpp"
 #include "lvsd/ctl/outcome.hpp"
@@ -17,11 +18,38 @@
 namespace lvs::ctl {
 namespace {
 
+void add_paragraph(std::string& text, const std::string& paragraph) {
+    if (!text.empty() && !paragraph.empty()) text += '\n';
+    text += paragraph;
+}
+
+// Returns `overview` with only the servers that match `pattern`, and only the services that have one.
+state::Overview with_only_servers(state::Overview overview, const std::string& pattern) {
+    for (auto& service : overview.services)
+        std::erase_if(service.servers, [&](const auto& server) { return !has_name(service, server, {pattern}); });
+    std::erase_if(overview.services, [](const auto& service) { return service.servers.empty(); });
+    overview.matching = overview.services.size();
+    return overview;
+}
+
+std::vector<std::string> all_names(const state::Snapshot& snapshot) {
+    std::vector<std::string> names;
+    for (const auto& router : snapshot.routers)
+        names.push_back(router.name);
+    for (const auto& service : snapshot.services) {
+        names.push_back(service.name);
+        for (const auto& server : service.servers)
+            std::ranges::copy(names_of(service, server), std::back_inserter(names));
+    }
+    return names;
+}
+
 class Status : public Command {
 public:
     void declare(CLI::App& app) override {
-        auto* name = app.add_option("SERVICE", name_,
-                                    "show this service or virtual router and its last events; can be a pattern");
+        auto* name = app.add_option(
+            "NAME", name_,
+            "show this service, server or virtual router, with its checks and last events; can be a pattern");
         app.add_flag("--all", all_, "show every virtual router, service and server")->excludes(name);
         app.footer("--json prints the whole state, as lvsd's D-Bus method Describe() returns it.");
     }
@@ -60,26 +88,59 @@ private:
         }
     }
 
+    // A service or a router has precedence, because the search for a server needs all services from lvsd.
     int show_named(const Context& context) const {
-        constexpr std::uint64_t kEvents = 1000;  // counted over all objects
-        const auto overview = fetch_overview(context.source, {name_, state::SortOrder::name, 0, UINT32_MAX, true});
+        const auto overview = fetch_services(context, name_);
         if (!overview) return report_error(overview.error());
+
         const auto view = view_of_terminal(kWidth);
-        std::set<std::string> names;
+        std::set<std::string> objects;
         for (const auto& router : overview->routers)
-            if (matches({name_}, router.name)) names.insert(router.name);
-        auto text = names.empty() ? "" : routers_table(*overview, {.routers = {name_}}, view);
+            if (matches({name_}, router.name)) objects.insert(router.name);
+        auto text = objects.empty() ? "" : routers_table(*overview, {.routers = {name_}}, view);
         for (const auto& service : overview->services) {
-            text += (text.empty() ? "" : "\n") + render_service(service, view);
-            names.insert(service.name);
+            add_paragraph(text, render_service(service, view));
+            add_paragraph(text, checks_table(service, CheckDetail::last_result, view));
+            objects.insert(service.name);
         }
-        if (names.empty())
-            return report_failure(fmt::format(
-                "there is no virtual service or router {}; lvsctl services and lvsctl routers list them", name_));
-        if (context.json) return report_json(to_json(*overview));
+
+        if (objects.empty()) return show_servers(context);
+        return context.json ? report_json(to_json(*overview)) : print_with_events(context, text, objects);
+    }
+
+    int show_servers(const Context& context) const {
+        const auto all = fetch_services(context, "");
+        if (!all) return report_error(all.error());
+
+        const auto overview = with_only_servers(*all, name_);
+        if (overview.services.empty())
+            return report_failure(
+                fmt::format("there is no service, server or virtual router {}{}\nlvsctl status --all lists them.",
+                            name_, suggest(name_, all_names(*all))));
+        if (context.json) return report_json(to_json(overview));
+
+        const auto view = view_of_terminal();
+        std::set<std::string> objects;
+        std::string text;
+        for (const auto& service : overview.services) {
+            add_paragraph(text, servers_table(overview, {.services = {service.name}}, view));
+            add_paragraph(text, checks_table(service, CheckDetail::history, view));
+            for (const auto& server : service.servers)
+                objects.insert(service.name + ' ' + to_string(server.address));
+        }
+        return print_with_events(context, text, objects);
+    }
+
+    static Result<state::Overview> fetch_services(const Context& context, const std::string& pattern) {
+        return fetch_overview(context.source, {pattern, state::SortOrder::name, 0, UINT32_MAX, true});
+    }
+
+    static int print_with_events(const Context& context, const std::string& text,
+                                 const std::set<std::string>& objects) {
+        constexpr std::uint64_t kEvents = 1000;  // counted over all objects
         const auto events = past_events(context.source, kEvents);
-        return events ? print_paged(text + last_events_text(*events, names, view), context.use_pager)
-                      : report_error(events.error());
+        if (!events) return report_error(events.error());
+        return print_paged(text + last_events_text(*events, objects, view_of_terminal(kWidth)), context.use_pager);
     }
 
     std::string name_;
@@ -115,19 +176,6 @@ protected:
     Filter filter_;
 };
 
-class Services : public Listing {
-public:
-    void declare(CLI::App& app) override {
-        declare_pattern(app, "--service", filter_.services,
-                        "show only services whose name matches, for example 'web-*'");
-        declare_state(app, {"up", "degraded", "sorry", "down"}, "show only services with a server that is not up");
-    }
-    std::string table(const state::Snapshot& snapshot, const View& view) const override {
-        return services_table(snapshot, filter_, view);
-    }
-    std::string json(const state::Snapshot& snapshot) const override { return services_json(snapshot, filter_); }
-};
-
 class Servers : public Listing {
 public:
     void declare(CLI::App& app) override {
@@ -159,23 +207,6 @@ public:
     std::string json(const state::Snapshot& snapshot) const override { return routers_json(snapshot, filter_); }
 };
 
-class Checks : public Listing {
-public:
-    void declare(CLI::App& app) override {
-        declare_pattern(app, "--service", filter_.services,
-                        "show only checks of services whose name matches, for example 'web-*'");
-        declare_pattern(app, "--server", filter_.servers,
-                        "show only checks of servers whose ADDRESS:PORT matches, for example '10.0.0.*'");
-        declare_state(app, {"starting", "up", "down"}, "show only checks that do not pass");
-        app.add_flag("--history", filter_.history,
-                     "also show the earlier changes of each check, newest first, and the end of its script's output");
-    }
-    std::string table(const state::Snapshot& snapshot, const View& view) const override {
-        return checks_table(snapshot, filter_, view);
-    }
-    std::string json(const state::Snapshot& snapshot) const override { return checks_json(snapshot, filter_); }
-};
-
 class Certificates : public Listing {
 public:
     void declare(CLI::App& /*app*/) override {}
@@ -203,11 +234,10 @@ public:
 };
 
 constexpr std::array kShow{
-    CommandRow{"status", "show the directors, the alerts, and the services", "lvsctl status web", make_command<Status>},
-    CommandRow{"services", "list the virtual services", "lvsctl services --down", make_command<Services>},
+    CommandRow{"status", "show the directors, the alerts and the services, or one object in detail",
+               "lvsctl status web", make_command<Status>},
     CommandRow{"servers", "list the servers", "lvsctl servers --service web --down", make_command<Servers>},
     CommandRow{"routers", "list the virtual routers", "lvsctl routers --state master", make_command<Routers>},
-    CommandRow{"checks", "list the health checks", "lvsctl checks --down", make_command<Checks>},
     CommandRow{"certificates", "list the certificates with their expiry and origin", "lvsctl certificates",
                make_command<Certificates>},
     CommandRow{"version", "show the versions of lvsctl and of the running lvsd", "lvsctl version",

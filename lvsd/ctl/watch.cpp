@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsctl watch: follows the event stream (lvsd/dbus/api.md, "Events"). It reads the last events with ReadEvents() and
-// then waits for signals. If a number is missing between two signals, it calls ReadEvents() again. If lvsd no longer
-// has the missing events, it prints how many there were.
+// lvsctl events --local and --follow: the event stream of one director (lvsd/dbus/api.md, "Events").
+// It reads the last events with ReadEvents() and then waits for signals. If a number is missing between two signals, it
+// calls ReadEvents() again. If lvsd no longer has the missing events, it prints how many there were.
 #include "lvsd/ctl/watch.hpp"
 
 #include <fmt/format.h>
 
 #include <array>
 #include <cstdio>
+#include <deque>
 
 #include "lvsd/ctl/bus.hpp"
 #include "lvsd/ctl/command.hpp"
@@ -77,89 +78,86 @@ Result<Read> read_after(const Connection& connection, std::uint64_t after, std::
     return out;
 }
 
-class Watch : public Command {
+class StreamPrinter {
 public:
-    void declare(CLI::App& app) override {
-        app.add_option("--last", last_, "begin with this many past events")->capture_default_str();
-        app.add_flag("--no-follow", no_follow_, "show the past events and exit");
-        app.add_option("--event", filter_.events, "show only events whose name matches, for example 'vrrp-*'")
-            ->type_name("PATTERN");
-        app.add_option("--object", filter_.objects,
-                       "show only events of objects whose name matches, for example 'web*'")
-            ->type_name("PATTERN");
-        app.footer("With --json, each event is one object on one line. When lvsd stops, watch exits with status 1.");
+    StreamPrinter(const Context& context, const EventFilter& filter, Connection& connection)
+        : context_(context), filter_(filter), connection_(connection) {}
+
+    int print_last(std::uint64_t count) {
+        const auto kept = read_after(connection_, UINT64_MAX, 0);
+        if (!kept) return report_error(kept.error());
+
+        // With a filter, the wanted events can be anywhere in the stream.
+        seen_ = kept->oldest - 1;
+        if (filter_ == EventFilter{}) seen_ = kept->newest - std::min(kept->newest - seen_, count);
+        if (const auto done = catch_up(); !done) return report_error(done.error());
+
+        while (pending_.size() > count)
+            pending_.pop_front();
+        if (kept->oldest == 1 && pending_.size() < count) prepend_former_runs(count - pending_.size());
+        return flush();
     }
 
-    int run(const Context& context) override {
-        context_ = &context;
-        view_ = view_of_terminal();
-        auto connection = Connection::open(context.source);
-        if (!connection) return report_error(connection.error());
-        if (!no_follow_)
-            if (const auto subscribed = connection->subscribe("Event"); !subscribed)
-                return report_error(subscribed.error());
-        const auto begin = read_after(*connection, UINT64_MAX, 0);
-        if (!begin) return report_error(begin.error());
-        if (begin->oldest == 1 && last_ > begin->newest) show_former_runs(last_ - begin->newest);
-        seen_ = begin->newest - std::min(begin->newest - begin->oldest + 1, last_);
-        if (const auto caught_up = catch_up(*connection); !caught_up) return report_error(caught_up.error());
-        return no_follow_ || output_lost_ ? (output_lost_ ? kFailed : kDone) : follow(*connection);
+    // Returns only after a failure, such as the end of lvsd.
+    int follow() {
+        while (flush() == kDone) {
+            const auto signal = connection_.wait_signal();
+            if (!signal) return report_failure("lost the connection to lvsd: " + to_string(signal.error()));
+
+            WatchedEvent event;
+            if (parse_event(signal->get(), event) < 0) continue;  // a newer lvsd may send events in another format
+            if (event.event.sequence > seen_ + 1)
+                if (const auto done = catch_up(); !done) return report_error(done.error());
+            if (event.event.sequence > seen_) take(event);
+        }
+        return kFailed;
     }
 
 private:
-    // An lvsd without a timeline, or with a slow disk, still has its own events.
-    void show_former_runs(std::uint64_t count) {
-        const auto is_former = [](const TimelineEvent& each) { return each.is_of_former_run; };
-        if (const auto past = fetch_timeline(context_->source, {}, count, is_former, 3'000'000))
-            for (const auto& each : past->events)
-                show(each.watched);
+    // A failure is no error: an lvsd without a timeline, or with a slow disk, still has its own events.
+    void prepend_former_runs(std::uint64_t count) {
+        const auto is_wanted = [this](const TimelineEvent& each) {
+            return each.is_of_former_run && passes(filter_, each.watched);
+        };
+        const auto past = fetch_timeline(context_.source, {}, count, is_wanted, 3'000'000);
+        if (!past) return;
+        for (auto each = past->events.rbegin(); each != past->events.rend(); ++each)
+            pending_.push_front(each->watched);
     }
 
-    // Shows everything lvsd has after seen_.
-    Result<void> catch_up(const Connection& connection) {
+    // Takes everything that lvsd has after seen_.
+    Result<void> catch_up() {
         for (;;) {
-            const auto read = read_after(connection, seen_, kAtOnce);
+            const auto read = read_after(connection_, seen_, kAtOnce);
             if (!read) return std::unexpected(read.error());
             if (read->oldest > seen_ + 1)
                 fmt::print(stderr, "lvsctl: {} events are missing, because lvsd keeps only the newest ones\n",
                            read->oldest - seen_ - 1);
             for (const auto& event : read->events)
-                show(event);
-            if (read->events.empty() || seen_ >= read->newest || output_lost_) return {};
+                take(event);
+            if (read->events.empty() || seen_ >= read->newest) return {};
         }
     }
 
-    int follow(Connection& connection) {
-        while (!output_lost_) {
-            const auto signal = connection.wait_signal();
-            if (!signal) return report_failure("lost the connection to lvsd: " + to_string(signal.error()));
-            WatchedEvent event;
-            if (parse_event(signal->get(), event) < 0) continue;  // a newer lvsd may send events in another format
-            if (event.event.sequence > seen_ + 1)
-                if (const auto caught_up = catch_up(connection); !caught_up) return report_error(caught_up.error());
-            if (event.event.sequence > seen_) show(event);
-        }
-        return kFailed;
-    }
-
-    void show(const WatchedEvent& event) {
+    void take(const WatchedEvent& event) {
         seen_ = event.event.sequence;
-        if (!passes(filter_, event)) return;
-        const auto text = context_->json ? watch_json(event) : watch_line(event, view_);
-        output_lost_ = print(text) != 0;
+        if (passes(filter_, event)) pending_.push_back(event);
     }
 
-    std::uint64_t last_ = 10;
-    bool no_follow_ = false;
-    WatchFilter filter_;
-    const Context* context_ = nullptr;
-    View view_;
-    std::uint64_t seen_ = 0;
-    bool output_lost_ = false;
-};
+    int flush() {
+        std::string text;
+        for (const auto& event : pending_)
+            text += context_.json ? watch_json(event) : watch_line(event, view_);
+        pending_.clear();
+        return print(text);
+    }
 
-constexpr std::array kWatch{
-    CommandRow{"watch", "show events as they happen", "lvsctl watch", make_command<Watch>},
+    const Context& context_;
+    const EventFilter& filter_;
+    Connection& connection_;
+    const View view_ = view_of_terminal();
+    std::uint64_t seen_ = 0;
+    std::deque<WatchedEvent> pending_;
 };
 
 }  // namespace
@@ -174,8 +172,18 @@ Result<std::vector<WatchedEvent>> past_events(const Source& source, std::uint64_
     return std::move(read->events);
 }
 
-std::span<const CommandRow> watch_commands() {
-    return kWatch;
+int print_local_events(const Context& context, const EventFilter& filter, std::uint64_t last, bool follows) {
+    auto connection = Connection::open(context.source);
+    if (!connection) return report_error(connection.error());
+
+    // The subscription comes first, so that no event falls between the past ones and the signals.
+    if (follows)
+        if (const auto subscribed = connection->subscribe("Event"); !subscribed)
+            return report_error(subscribed.error());
+
+    StreamPrinter printer(context, filter, *connection);
+    const int status = printer.print_last(last);
+    return status == kDone && follows ? printer.follow() : status;
 }
 
 }  // namespace lvs::ctl

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include <fmt/format.h>
 
+#include <array>
 #include <ctime>
 
 #include "lvsd/ctl/patterns.hpp"
@@ -23,6 +24,14 @@ Style style_of(Level level) {
             return Style::dim;
     }
     return Style::plain;
+}
+
+// A user can be "ACCOUNT (for PERSON)" (lvsd/dbus/api.md). Then both names count.
+bool is_by_one_of(const std::vector<std::string>& patterns, const std::string& user) {
+    if (user.empty()) return false;
+    return std::ranges::any_of(patterns, [&user](const std::string& pattern) {
+        return matches({pattern, pattern + " (for *)", fmt::format("* (for {})", pattern)}, user);
+    });
 }
 
 }  // namespace
@@ -50,8 +59,20 @@ std::string event_time(state::WallTime time) {
                        parts.tm_mday, parts.tm_hour, parts.tm_min, parts.tm_sec, ms % 1000);
 }
 
-bool passes(const WatchFilter& filter, const WatchedEvent& watched) {
-    return matches(filter.events, watched.name) && matches(filter.objects, watched.event.object);
+std::string detail_in(const events::Event& event, std::string_view name) {
+    for (const auto& [key, value] : event.details)
+        if (key == name) return value;
+    return {};
+}
+
+bool passes(const EventFilter& filter, const WatchedEvent& watched) {
+    const auto& event = watched.event;
+    if (event.time < filter.since || !matches(filter.events, watched.name)) return false;
+    if (!filter.users.empty() && !is_by_one_of(filter.users, detail_in(event, "user"))) return false;
+
+    const std::array names{event.object, detail_in(event, "service"), detail_in(event, "server"),
+                           detail_in(event, "server_name")};
+    return std::ranges::any_of(names, [&filter](const std::string& name) { return matches(filter.objects, name); });
 }
 
 std::string watch_line(const WatchedEvent& watched, const View& view) {
@@ -78,9 +99,11 @@ std::string last_events_text(const std::vector<WatchedEvent>& events, const std:
                              const View& view) {
     constexpr std::size_t kMax = 10;
     std::vector<const events::Event*> found;
-    for (const auto& [event, name] : events)
-        if (event.subject != events::Subject::check && names.contains(event.object.substr(0, event.object.find(' '))))
-            found.push_back(&event);
+    for (const auto& [event, name] : events) {
+        if (event.subject == events::Subject::check) continue;
+        const auto owner = event.object.substr(0, event.object.find(' '));
+        if (names.contains(event.object) || names.contains(owner)) found.push_back(&event);
+    }
     if (found.empty()) return {};
     Lines out(1);
     wrap(out, {"LAST EVENTS", Style::dim}, view.width);

@@ -83,7 +83,7 @@ constexpr std::array kKeywords = std::to_array<Keywords>({
      "lvsd makes a service for each address of a group, not one for a firewall mark"},
     {Block::globals, "vmac_prefix vmac_addr_prefix", kLook,
      "lvsd names its devices vrrp4.VRID.N and vrrp6.VRID.N; change firewall rules that have the old names"},
-    {Block::globals, "reload_time_file reload_repeat", kLook, "let a timer or cron run `lvsctl apply --local`"},
+    {Block::globals, "reload_time_file reload_repeat", kLook, "let a timer or cron run `lvsctl reload`"},
     {Block::globals, "lvs_flush lvs_flush_on_stop lvs_flush_onstop", kLook,
      "lvsd removes only the IPVS entries that it made", "VS"},
     {Block::globals, "vrrp_notify_priority_changes", kLook, kPriorities},
@@ -98,7 +98,7 @@ constexpr std::array kKeywords = std::to_array<Keywords>({
     {Block::globals,
      "notify_fifo vrrp_notify_fifo lvs_notify_fifo notify_fifo_script vrrp_notify_fifo_script lvs_notify_fifo_script "
      "fifo_write_vrrp_states_on_reload",
-     kLook, "no counterpart; `notify`, lvsctl watch --json and D-Bus report all events"},
+     kLook, "no counterpart; `notify`, lvsctl events -f --json and D-Bus report all events"},
     {Block::globals,
      "enable_snmp_keepalived enable_snmp_vrrp enable_snmp_checker "
      "enable_traps snmp_socket snmp_vs_stats_update_interval snmp_rs_stats_update_interval",

@@ -39,7 +39,7 @@ const std::array kDaemon{
     Family<DaemonRow>{
         "lvsd_config_on_disk_valid", kGauge, "1 if lvsd would start with the files on disk.",
         [](Samples& out, const DaemonRow& row) { out.add(row.snapshot.daemon.config.changed_error.empty() ? 1 : 0); }},
-    Family<DaemonRow>{"lvsd_events", kCounter, "Events by name, as lvsctl watch shows them.",
+    Family<DaemonRow>{"lvsd_events", kCounter, "Events by name, as lvsctl events shows them.",
                       [](Samples& out, const DaemonRow& row) {
                           for (const auto& [name, count] : row.stats.events)
                               out.add(count, label("event", name));

@@ -21,7 +21,7 @@ inline constexpr std::pair<std::string_view, std::string_view> kWithoutSystemd[]
     {"systemctl restart lvsd  # its unit allows real time",
      "start lvsd with the limits rtprio=50 and memlock=-1, or with CAP_SYS_NICE"},
     {"systemctl restart lvsd", "restart lvsd"},
-    {"systemctl reload lvsd", "lvsctl apply --local"},
+    {"systemctl reload lvsd", "lvsctl reload"},
     {"systemctl status lvsd", "check lvsd's process or container"},
     {"systemctl start lvsd", "start lvsd"},
     {"systemctl stop lvsd", "stop its process or container"},

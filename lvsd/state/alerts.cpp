@@ -21,7 +21,7 @@ const AlertKindRow& row_of(AlertKind kind) {
 // A shell command that repeats the failed check.
 std::string command_to_try(const Server& server) {
     const auto failed = std::ranges::find_if(server.checks, [](const Check& check) { return !check.command.empty(); });
-    return failed == server.checks.end() ? "lvsctl checks --down" : failed->command;
+    return failed == server.checks.end() ? "lvsctl servers --down" : failed->command;
 }
 
 std::string_view command_for(SelfCheckFault fault) {
@@ -29,7 +29,7 @@ std::string_view command_for(SelfCheckFault fault) {
         case SelfCheckFault::ipvs:
             return "modprobe ip_vs; journalctl -u lvsd -n 20  # forward = \"proxy\" needs no IPVS";
         case SelfCheckFault::checks:
-            return "lvsctl checks";
+            return "lvsctl status '*'";
         case SelfCheckFault::interface:
             return "ip -brief link show  # check the interface and its cable";
         case SelfCheckFault::proxy:
@@ -373,7 +373,8 @@ private:
         failures.emplace(service.name, service.failure);
         if (count(AlertKind::no_answers))
             add(AlertKind::no_answers, {}, fmt::format("many clients of {} reach no server", service.name),
-                service.failure, "lvsctl checks  # does a check try the port that the clients use?");
+                service.failure,
+                "lvsctl status " + service.name + "  # does a check try the port that the clients use?");
     }
 
     // `route`: null for the whole service.

@@ -3,7 +3,7 @@
 // All events of lvsd, as one ordered stream.
 //
 //   lvsd/director learns of every change ── append() ──► Stream ─┬─► journal, one message id per kind
-//                                                           ├─► D-Bus: signal Event, ReadEvents() ─► lvsctl watch
+//                                                           ├─► D-Bus: signal Event, ReadEvents() ─► lvsctl events -f
 //                                                           └─► notify programs
 //
 // Every event has a sequence number: 1 for the first after the start of lvsd, then one more each, without

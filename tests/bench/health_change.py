@@ -44,7 +44,7 @@ def measure(node, routes: int, is_shared: bool, is_watched: bool) -> dict:
 
     wait_for(verdicts, 120, "the server is down")
     if is_watched:
-        node.start("watch", ["lvsctl", "--socket", director.socket, "watch"])
+        node.start("watch", ["lvsctl", "--socket", director.socket, "events", "-f"])
     time.sleep(3 * PAUSE)
     first, before = spent(), verdicts()
     time.sleep(CHANGES * PAUSE)

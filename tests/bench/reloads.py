@@ -36,7 +36,7 @@ servers = ["10.9.0.1:80", "10.9.0.{2 + number % 3}:80"]
 
 def newest(director) -> int:
     """How many events there have been."""
-    done = director.node.run(["lvsctl", "--socket", director.socket, "watch", "--last", "1", "--no-follow", "--json"])
+    done = director.node.run(["lvsctl", "--socket", director.socket, "events", "--local", "--last", "1", "--json"])
     return json.loads(done.stdout.splitlines()[-1])["sequence"]
 
 

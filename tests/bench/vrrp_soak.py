@@ -50,7 +50,7 @@ checks = [{{ kind = "tcp", interval = "1s", timeout = "500ms" }}]
 
 def moves(director) -> list[float]:
     """When the role changed here, in seconds since 1970."""
-    told = director.node.run(["lvsctl", "--socket", director.socket, "watch", "--last", "8192", "--no-follow", "--json",
+    told = director.node.run(["lvsctl", "--socket", director.socket, "events", "--local", "--last", "8192", "--json",
                               "--event", "vrrp-state"]).stdout
     return [json.loads(line)["time_us"] / 1e6 for line in told.splitlines()]
 

@@ -35,7 +35,7 @@ class Keepalived:
 def run_import(source: Path, text: str) -> subprocess.CompletedProcess:
     """Writes the text to `source` and imports it."""
     source.write_text(text)
-    return subprocess.run(["lvsd", "--import", source], text=True, capture_output=True, timeout=60)
+    return subprocess.run(["lvsd-import", source], text=True, capture_output=True, timeout=60)
 
 
 def effective(path: Path, toml: str) -> dict:

@@ -262,7 +262,7 @@ def test_only_an_outage_pages(pair):
         try:
             shows(pair.desk, pages, "site", seconds=120)
             shows(pair.d1, "lvsctl doctor | sed -n 1p", "Urgent:", "site", "5xx")
-            shows(pair.d1, "lvsctl services", "site", "failing")
+            shows(pair.d1, "lvsctl status site", "site", "failing")
             shows(pair.d1, "journalctl -u lvsd LVSD_EVENT=alert", "site", "5xx")
             shows(pair.d2, "lvsctl events --event alert", "d1", "site", "5xx")
         finally:

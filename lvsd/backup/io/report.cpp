@@ -103,7 +103,7 @@ std::map<std::string, std::string> report_files(const Request& request) {
     return {
         {"status.txt", lvsctl("status --all")},
         {"status.json", lvsctl("status --json 2>/dev/null")},
-        {"events.txt", lvsctl("watch --no-follow --last 8192")},
+        {"events.txt", lvsctl("events --local --last 8192")},
         {"timeline.txt", lvsctl(R"(events --all --last 5000 --state-dir "$STATE")")},
         {"config.txt", loaded.config ? public_settings(*loaded.config) : public_lines("error", loaded.diagnostics)},
         {"check.txt", check_of_file(request)},

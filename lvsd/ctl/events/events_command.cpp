@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsctl events: prints the timeline of the cluster.
-#include <fmt/core.h>
+// lvsctl events: prints the timeline of the cluster, or the stream of this director (watch.cpp).
+#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <map>
 
+#include "lvsd/base/messages.hpp"
+#include "lvsd/base/suggest.hpp"
 #include "lvsd/ctl/command.hpp"
 #include "lvsd/ctl/events/timeline.hpp"
 #include "lvsd/ctl/outcome.hpp"
@@ -18,10 +20,15 @@
 namespace lvs::ctl {
 namespace {
 
-std::string detail_in(const TimelineEvent& each, std::string_view name) {
-    for (const auto& [key, value] : each.watched.event.details)
-        if (key == name) return value;
-    return {};
+// Returns the error for a pattern that matches no kind of event. The text is empty otherwise, as CLI11 expects it.
+std::string check_event_pattern(const std::string& pattern) {
+    std::set<std::string> names;
+    for (const auto* id : ev::kAll)
+        names.emplace(id->name);
+    if (std::ranges::any_of(names, [&pattern](const std::string& name) { return matches({pattern}, name); })) return {};
+
+    return fmt::format("there is no event {}{}\nThe events are: {}", pattern, suggest(pattern, names),
+                       fmt::join(names, ", "));
 }
 
 // Each event is one line, for grep.
@@ -29,7 +36,7 @@ std::string timeline_text(const Timeline& timeline, const View& view) {
     if (timeline.events.empty()) return "No events.\n";
     Table table({{"TIME"}, {"DIRECTOR"}, {"USER"}, {"EVENT"}, {"MESSAGE"}});
     for (const auto& each : timeline.events) {
-        const auto user = detail_in(each, "user");
+        const auto user = detail_in(each.watched.event, "user");
         table.add({{event_time(each.watched.event.time)},
                    {each.director},
                    {user.empty() ? "-" : user},
@@ -57,17 +64,27 @@ public:
         app.add_option("--since", since_,
                        "begin then: 3am, 14:30, yesterday, '2026-11-22 03:00', or 2h for two hours ago")
             ->type_name("TIME");
-        app.add_option("--until", until_, "end then")->type_name("TIME");
-        app.add_option("--last", last_, "show only the last so many; default: 50, or all with --since");
-        app.add_option("--event", names_, "show only events whose name matches, for example 'vrrp-*'")
+        auto* until = app.add_option("--until", until_, "end then")->type_name("TIME");
+        app.add_option("--last", last_,
+                       "show only the last so many; default: 50, 10 with --follow, or all with --since");
+        app.add_option("--event", filter_.events, "show only events whose name matches, for example 'vrrp-*'")
+            ->check(check_event_pattern)
             ->type_name("PATTERN");
-        app.add_option("--object", objects_, "show only events of a service, server or router whose name matches")
+        app.add_option("--object", filter_.objects,
+                       "show only events of a service, server or router whose name matches")
             ->type_name("PATTERN");
+        app.add_option("--user", filter_.users, "show only events that this user has caused")->type_name("PATTERN");
         app.add_flag("--all", shows_repeats_,
                      "also show repeats: an override on each member, an alert after a restart");
-        app.add_option("--state-dir", state_dir_,
-                       "read the events there if lvsd does not answer; default without --socket: /var/lib/lvsd")
-            ->type_name("PATH");
+        auto* state_dir =
+            app.add_option("--state-dir", state_dir_,
+                           "read the events there if lvsd does not answer; default without --socket: /var/lib/lvsd")
+                ->type_name("PATH");
+        app.add_flag("--local", is_local_,
+                     "show only this director's events, including the minor ones that are not stored")
+            ->excludes(until, state_dir);
+        app.add_flag("-f,--follow", follows_, "as --local, and go on as events happen; exit with 1 when lvsd stops")
+            ->excludes(until, state_dir);
         app.footer("With --json, each event is one object on one line. Standard error says if events may be missing.");
     }
 
@@ -77,6 +94,10 @@ public:
         if (!read_time(since_, view.now, query.since) || !read_time(until_, view.now, query.until)) return kUsage;
         if (query.until != 0 && query.until < query.since)
             return report_failure("--until is before --since; add the day, as in 'today 4am'", kUsage);
+
+        filter_.since = state::WallTime(std::chrono::microseconds(query.since));
+        if (is_local_ || follows_) return print_local_events(context, filter_, wanted_count(), follows_);
+
         if (state_dir_.empty() && context.source.socket == kSystemSocket) state_dir_ = kSystemStateFolder;
         const auto timeline = read_events(context.source, query);
         if (!timeline) return report_error(timeline.error());
@@ -90,9 +111,15 @@ public:
     }
 
 private:
+    [[nodiscard]] std::uint64_t wanted_count() const {
+        if (last_) return *last_;
+        if (!since_.empty()) return UINT64_MAX;
+        return follows_ ? 10 : 50;
+    }
+
     // From lvsd, or else from its file. If both fail, the error is that of lvsd.
     [[nodiscard]] Result<Timeline> read_events(const Source& source, const events::Query& query) const {
-        const auto count = last_.value_or(since_.empty() ? 50 : UINT64_MAX);
+        const auto count = wanted_count();
         const auto filter = [this](const TimelineEvent& each) { return is_wanted(each); };
         auto fetched = fetch_timeline(source, query, count, filter);
         if (fetched || state_dir_.empty()) return fetched;
@@ -120,16 +147,15 @@ private:
     }
 
     [[nodiscard]] bool is_wanted(const TimelineEvent& each) const {
-        if (!shows_repeats_ && !detail_in(each, "repeat").empty()) return false;
-        const std::array names{each.watched.event.object, detail_in(each, "service"), detail_in(each, "server"),
-                               detail_in(each, "server_name")};
-        return matches(names_, each.watched.name) &&
-               std::ranges::any_of(names, [this](const std::string& name) { return matches(objects_, name); });
+        if (!shows_repeats_ && !detail_in(each.watched.event, "repeat").empty()) return false;
+        return passes(filter_, each.watched);
     }
 
     std::string since_, until_, state_dir_;
     std::optional<std::uint64_t> last_;
-    std::vector<std::string> names_, objects_;
+    EventFilter filter_;
+    bool is_local_ = false;
+    bool follows_ = false;
     bool shows_repeats_ = false;
 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Reads the cluster's timeline from lvsd, for lvsctl events and watch. Private to lvs_ctl.
+// Reads the cluster's timeline from lvsd, for lvsctl events. Private to lvs_ctl.
 #pragma once
 
 #include <functional>

@@ -115,7 +115,7 @@ std::string PacketTrace::verdict() const {
             "cannot follow them: see lvsctl doctor.",
             is_refused ? "a reset" : "no response");
     if (is_refused)
-        return has(Leg::to_server) ? "The server refuses the connections: see lvsctl checks."
+        return has(Leg::to_server) ? "The server refuses the connections: see lvsctl status SERVER."
                                    : "This director refuses the connections: see lvsctl doctor.";
     if (has(Leg::to_client)) return "The client gets responses.";
     if (!has(Leg::to_server))

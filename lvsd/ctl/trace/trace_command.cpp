@@ -10,6 +10,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "lvsd/base/suggest.hpp"
 #include "lvsd/ctl/command.hpp"
 #include "lvsd/ctl/outcome.hpp"
 #include "lvsd/ctl/trace/packets.hpp"
@@ -94,7 +95,7 @@ private:
             out += context.json ? trace_json(traced) : trace_text(url, service, traced);
         }
         if (!out.empty()) return context.json ? report_json(out) : print(out);
-        return report_failure(fmt::format("no service with routes has the {}; lvsctl services lists them",
+        return report_failure(fmt::format("no service with routes has the {}; lvsctl status --all lists them",
                                           service_.empty() ? fmt::format("port {}", url.port) : "name " + service_));
     }
 
@@ -125,8 +126,13 @@ private:
             }
         }
         if (found) return found;
-        report_failure((service_.empty() ? "name a virtual service" : "there is no virtual service " + service_) +
-                       "; lvsctl services lists them");
+
+        std::vector<std::string_view> names;
+        for (const auto& each : snapshot.services)
+            names.push_back(each.name);
+        const auto problem = service_.empty() ? "name a virtual service"
+                                              : "there is no virtual service " + service_ + suggest(service_, names);
+        report_failure(problem + "\nlvsctl status --all lists them.");
         return std::nullopt;
     }
 

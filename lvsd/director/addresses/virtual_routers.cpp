@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/base/suggest.hpp"
 #include "lvsd/director/commands/replies.hpp"
 #include "lvsd/director/health/self_check.hpp"
 #include "lvsd/director/status/event_of.hpp"
@@ -176,8 +177,13 @@ void VirtualRouters::steer(Time now, const Waiting& request, const Observed& obs
     const bool releases = command.action == dbus::RouterAction::release;
     const auto& config = engine_.config();
     const bool is_known = std::ranges::count(config.routers, router, &model::VirtualRouter::name) != 0;
-    if (!is_known && !(releases && handoff_->held.contains(router)))
-        return out_.refuse(id, ErrorName::no_such_router, "there is no virtual router " + router);
+    if (!is_known && !(releases && handoff_->held.contains(router))) {
+        std::vector<std::string_view> names;
+        for (const auto& each : config.routers)
+            names.push_back(each.name);
+        return out_.refuse(id, ErrorName::no_such_router,
+                           "there is no virtual router " + router + suggest(router, names));
+    }
     if (!desired_.is_serving() || (is_known && !observed.routers_run))
         return out_.refuse(id, ErrorName::not_ready, "the virtual routers are not started yet");
     using enum Steer::Action;

@@ -61,7 +61,7 @@ boost::json::array blocks_as_json(Time now, const Blocks& blocks) {
 
 void ClientLists::run(Time now, const Call& call, const dbus::ListClients& command) {
     if (!command.service.empty() && engine_.service(command.service) == nullptr)
-        return out_.refuse(call.id, ErrorName::no_such_server, "there is no service " + command.service);
+        return out_.refuse(call.id, ErrorName::no_such_server, no_such_service_text(engine_.config(), command.service));
     if (command.count == 0) return out_.add(Reply{call.id, answer(now, command, {})});
     waiting_.emplace_back(call.id, command);
     if (waiting_.size() > 1) return;

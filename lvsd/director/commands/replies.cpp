@@ -7,6 +7,7 @@
 #include <boost/json.hpp>
 #include <ranges>
 
+#include "lvsd/base/suggest.hpp"
 #include "lvsd/state/state.hpp"
 
 namespace lvs::director {
@@ -238,6 +239,26 @@ std::vector<engine::ServerId> servers_named(const engine::Engine& engine, const 
         if (out.empty() && server.first == wanted.service && wanted.has_port(server.second, value.host))
             out.push_back(server);
     return out;
+}
+
+std::string no_such_service_text(const model::Config& config, const std::string& name) {
+    std::vector<std::string_view> names;
+    for (const auto& service : config.services)
+        names.push_back(service.name);
+    return "there is no service " + name + suggest(name, names);
+}
+
+std::string no_such_server_text(const model::Config& config, const std::string& target) {
+    std::vector<std::string> names;
+    for (const auto& service : config.services) {
+        const auto prefix = target.contains('/') ? service.name + '/' : "";
+        for (const auto& server : service.servers) {
+            names.push_back(prefix + to_string(server.address));
+            if (!server.name.empty()) names.push_back(prefix + server.name);
+            if (!server.host.empty()) names.push_back(prefix + server.host);
+        }
+    }
+    return "there is no server " + target + suggest(target, names);
 }
 
 std::vector<engine::ServerId> former_addresses(const engine::Engine& engine, const std::string& target) {

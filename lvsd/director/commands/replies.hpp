@@ -46,6 +46,10 @@ struct Refusal {
 // The servers with an override that are gone, and that the host name in `target` may have had.
 [[nodiscard]] std::vector<engine::ServerId> former_addresses(const engine::Engine& engine, const std::string& target);
 
+// These return the error for an unknown name, with the nearest name in `config` if one is near.
+[[nodiscard]] std::string no_such_service_text(const model::Config& config, const std::string& name);
+[[nodiscard]] std::string no_such_server_text(const model::Config& config, const std::string& target);
+
 // The change that an action on a server asks for.
 struct OverrideRequest {
     bool is_weight = false;  // selects `weight` or `admin`; if that one is empty, the override is dropped

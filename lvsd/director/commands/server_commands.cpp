@@ -72,7 +72,7 @@ std::optional<dbus::Answer> ServerCommands::error_in(Time now, const Proposal& p
             return refuse(ErrorName::invalid_argument, command.target + kServerInFile);
     }
     if (proposal.removes || servers_named(engine_, command.target).empty())
-        return refuse(ErrorName::no_such_server, "there is no server " + command.target);
+        return refuse(ErrorName::no_such_server, no_such_server_text(engine_.config(), command.target));
     if (command.action == dbus::ServerAction::reinstate && command.is_local)
         return refuse(ErrorName::invalid_argument, "a server is reinstated on all members or on none");
     if (const auto wanted = override_request(now, command); !wanted) return wanted.error();
@@ -218,7 +218,7 @@ void ServerCommands::run(Time now, const Call& call, const dbus::AddServer& comm
     const auto& services = config_.written().services;
     const auto found = std::ranges::find(services, server.first, &model::VirtualService::name);
     if (found == services.end())
-        return out_.refuse(call.id, ErrorName::no_such_server, "there is no service " + server.first);
+        return out_.refuse(call.id, ErrorName::no_such_server, no_such_service_text(config_.written(), server.first));
     model::Config trial;
     trial.services = {*found};
     auto others = config_.added();
@@ -262,7 +262,7 @@ void ServerCommands::run(Time now, const Call& call, const dbus::CountConnection
     if (auto why = missing_right(engine_, call.caller, {command.target, dbus::ServerAction::drain}); !why.empty())
         return out_.refuse(call.id, ErrorName::not_authorized, std::move(why));
     if (call.caller.is_limited && servers_named(engine_, command.target).empty())
-        return out_.refuse(call.id, ErrorName::no_such_server, "there is no server " + command.target);
+        return out_.refuse(call.id, ErrorName::no_such_server, no_such_server_text(engine_.config(), command.target));
     cluster_requests_.await_counts(now, call.id, command, count_connections({0, command.target}));
 }
 

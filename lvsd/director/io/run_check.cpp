@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsd --run-check: the command that alerts suggest for a failed check.
+// The work of `lvsctl run-check`, the command that alerts suggest for a failed check.
 #include <fmt/core.h>
 
+#include "lvsd/director/commands/replies.hpp"
 #include "lvsd/director/config/host_names.hpp"
 #include "lvsd/director/io/drivers/checks.hpp"
 #include "lvsd/director/io/run.hpp"
@@ -10,28 +11,35 @@
 namespace lvs::director {
 namespace {
 
-// `config` has at most one service.
-std::optional<engine::CheckWanted> find_check(model::Config config, const Endpoint& server, const CheckToRun& which) {
+// Returns the check, or a sentence that says why there is none.
+std::expected<engine::CheckWanted, std::string> find_check(model::Config config, const CheckToRun& which) {
     engine::Engine engine;
     engine::Changes changes;
     engine.configure(Time{}, std::move(config), changes);
-    for (const auto* service : engine.service_list())
-        for (const auto& each : service->servers) {
-            if (each.address != server || which.nth > each.checks.size()) continue;
-            auto out = *engine.check(each.checks[which.nth - 1]);
-            if (out.via_mark && which.mark != 0) out.via_mark->mark = which.mark;
-            return out;
-        }
-    return std::nullopt;
+
+    const auto named = servers_named(engine, which.server);
+    if (named.empty()) return std::unexpected(no_such_server_text(engine.config(), which.server));
+
+    const auto& [service, address] = named.front();
+    if (named.size() > 1)
+        return std::unexpected(fmt::format("{} means {} servers; name one, such as {}/{}", which.server, named.size(),
+                                           service, to_string(address)));
+
+    for (const auto& server : engine.service(service)->servers) {
+        if (server.address != address || which.nth > server.checks.size()) continue;
+        auto check = *engine.check(server.checks[which.nth - 1]);
+        if (check.via_mark && which.mark != 0) check.via_mark->mark = which.mark;
+        return check;
+    }
+    return std::unexpected(fmt::format("{} has no check {}", which.server, which.nth));
 }
 
 }  // namespace
 
 int run_check(const Options& options, model::Config config, const CheckToRun& which) {
-    const auto slash = std::min(which.server.find('/'), which.server.size());
-    const auto server =
-        parse_endpoint(which.server.substr(std::min(slash + 1, which.server.size()))).value_or(Endpoint{});
-    std::erase_if(config.services, [&](const auto& each) { return each.name != which.server.substr(0, slash); });
+    // If the service is named, the host names of the others need no lookup.
+    const auto is_other = [&which](const auto& service) { return !which.server.starts_with(service.name + '/'); };
+    if (!std::ranges::all_of(config.services, is_other)) std::erase_if(config.services, is_other);
 
     asio::io_context loop(1);
     const ipvs::Table table;
@@ -60,7 +68,7 @@ int run_check(const Options& options, model::Config config, const CheckToRun& wh
     }
     run_until([&lookups] { return lookups == 0; }, kLookupTimeout);
 
-    const auto wanted = find_check(with_addresses(config, addresses), server, which);
+    const auto wanted = find_check(with_addresses(config, addresses), which);
     if (wanted) {
         checks.reconcile_trials({*wanted}, config.global);
         run_until([&result] { return result.has_value(); }, wanted->check.timeout);
@@ -68,8 +76,7 @@ int run_check(const Options& options, model::Config config, const CheckToRun& wh
         fmt::print("{} check of {} {}: {}\n", wanted->check.kind, to_string(wanted->target),
                    passed ? "passed" : "failed", reason);
     } else {
-        fmt::print(stderr, "lvsd: {} has no check {} of {}; expected SERVICE/ADDRESS:PORT as in lvsctl servers\n",
-                   options.config_path, which.nth, which.server);
+        fmt::print(stderr, "{}: {}\n", options.config_path, wanted.error());
     }
     checks.stop_checks();
     return !wanted ? 2 : result && result->first ? 0 : 1;

@@ -35,7 +35,7 @@ std::string check_command(const engine::CheckWanted& wanted, const engine::Serve
         return fmt::format("curl -sv -m {} {}{}", seconds,
                            text("host").empty() ? "" : "-H " + shell_word("Host: " + text("host")) + " ",
                            shell_word("http://" + to_string(wanted.target) + text("path")));
-    auto out = "lvsd --run-check " + shell_word(server.first + "/" + to_string(server.second));
+    auto out = "lvsctl run-check " + shell_word(server.first + "/" + to_string(server.second));
     if (nth != 1) out += fmt::format(" --nth {}", nth);
     if (wanted.via_mark) out += fmt::format(" --mark {}", wanted.via_mark->mark);
     if (config_path != "/etc/lvsd/lvsd.toml") out += " --config " + shell_word(config_path);

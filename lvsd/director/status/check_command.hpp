@@ -10,7 +10,7 @@
 
 namespace lvs::director {
 
-// curl or nc if they do just what the check does, and otherwise `lvsd --run-check`. `nth`: among the server's checks, from 1.
+// curl or nc if they do just what the check does, and otherwise `lvsctl run-check`. `nth`: among the server's checks, from 1.
 [[nodiscard]] std::string check_command(const engine::CheckWanted& wanted, const engine::ServerId& server,
                                         std::size_t nth, const std::string& config_path);
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // lvsd-import: prints the configuration of another director as lvsd.toml. It needs no privileges and changes nothing.
-// `lvsctl import` and `lvsd --import` run it.
+// `lvsctl import` runs it.
 #include <fmt/core.h>
 #include <getopt.h>
 #include <unistd.h>

@@ -139,7 +139,7 @@ std::string Timeline::read(const events::Query& query, const std::string& direct
     };
     if (const auto done = store_.visit_span(query, take); !done) notes.push_back("cannot read " + done.error().context);
     std::reverse(found.begin(), found.end());
-    if (!failure_.empty()) notes.push_back("the latest events are only in `lvsctl watch`: " + failure_);
+    if (!failure_.empty()) notes.push_back("the latest events are only in `lvsctl events --local`: " + failure_);
     if (lost_ != 0) notes.push_back(fmt::format("{} events are missing, because the disk refused them", lost_));
     if (store_.losses() != 0) notes.emplace_back("events may be missing, because their file was damaged or removed");
     json::array sentences;

@@ -76,9 +76,9 @@ def test_postgres_and_a_promotion(folder, cluster):
     _databases.psql(s1, f"alter role lvsd password '{NEXT_SECRET}'")
     wait_for(lambda: "a new login got error 28P01" in json.dumps(director.status()), 30, "the refusal is shown", interval=0.3)
     wait_states(director, one="up: up standby")
-    command = f"lvsd --config {director.config} --run-check one/10.77.0.11:5432"
+    command = f"lvsctl --socket {director.socket} run-check one/10.77.0.11:5432"
     done = node.run(["sh", "-c", command], check=False)
-    assert done.returncode == 1 and "password authentication failed" in done.stdout, done
+    assert done.returncode == 1 and "password authentication failed" in done.stderr, done
     password_in(node, NEXT_SECRET)
     assert node.run(["sh", "-c", command]).stdout == "postgres check of 10.77.0.11:5432 passed: is primary\n"
     lvsctl = ["lvsctl", "--socket", director.socket]
@@ -107,7 +107,7 @@ def test_redis_and_replicaof(folder, cluster):
     role, password = 'kind = "redis", role = "primary"', password_in(node, SECRET)
     director = Director(node, services(6379, {"one": role + password, "one_user": f'{role}, user = "lvsd"{password}', "without": role})).start()
     wait_states(director, one="up: up standby", one_user="up: up standby", without="down: down down")
-    assert "add `password_file`" in repeat(director, "10.77.0.11:6379 of without")[1].stdout
+    assert "add `password_file`" in repeat(director, "10.77.0.11:6379 of without")[1].stderr
     s1.run([*cli, "replicaof", s2.address(), "6379"])
     s2.run([*cli, "replicaof", "no", "one"])
     wait_states(director, one="up: standby up", one_user="up: standby up")
@@ -125,7 +125,7 @@ def test_mariadb_and_galera(folder, cluster):
     wait_states(director, one_role="up: standby up", one="up: up standby")
     _databases.mariadb(folder, s1, "set global wsrep_desync = on")
     wait_states(director, one="degraded: down up")
-    assert "wsrep_local_state is 2" in repeat(director, "10.77.0.11:3306 of one")[1].stdout
+    assert "wsrep_local_state is 2" in repeat(director, "10.77.0.11:3306 of one")[1].stderr
     _databases.mariadb(folder, s1, "set global wsrep_desync = off")
     wait_states(director, one="up: standby up")
 

@@ -253,7 +253,7 @@ def test_scripts_judge(cluster, tmp_path):
     assert check_of(director, "output")["weight_percent"] == 25
     assert check_of(director, "bad")["output"] == "no such table\n"
     assert server_of(director, "bad")["state"] == "down" and "status 3" in server_of(director, "bad")["reason"]
-    shown = cluster["d1"].run(["lvsctl", "--socket", director.socket, "checks", "--service", "bad", "--history"]).stdout
+    shown = cluster["d1"].run(["lvsctl", "--socket", director.socket, "status", "bad/*"]).stdout
     assert "no such table" in shown and "wrote" in shown
     # The children of the script died with it, and none is a zombie.
     runner, = director.children("lvsd-runner")

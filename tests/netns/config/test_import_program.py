@@ -23,13 +23,12 @@ def run(*command):
 
 
 @pytest.mark.parametrize("host, priority", [("one", 150), ("two", 50)])
-def test_three_commands_give_one_result(tmp_path, host, priority):
+def test_both_commands_give_one_result(tmp_path, host, priority):
     file = tmp_path / "keepalived.conf"
     file.write_text(CONF)
     result = run("lvsd-import", file, "--host", host)
     assert f"priority = {priority}" in result[1]
     assert run("lvsctl", "import", "--host", host, file) == result
-    assert run("lvsd", "--import", file, "--import-host", host) == result
 
 
 @pytest.mark.parametrize("words, status, text", [([], 2, "Usage:"), (["--hots", "a"], 2, "--hots"), (["/missing"], 1, "read /missing")])

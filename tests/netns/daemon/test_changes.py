@@ -31,7 +31,7 @@ def as_alice(member, *words, **options):
 
 
 def events_of(member, user="alice") -> str:
-    lines = member.lvsctl("watch", "--no-follow", "--last", "1000").stdout.splitlines()
+    lines = member.lvsctl("events", "--local", "--last", "1000").stdout.splitlines()
     return "\n".join(line for line in lines if f"user={user}" in line)
 
 
@@ -257,6 +257,8 @@ def test_host_runs_commands_over_openssh(make_cluster):
     changed = SITE.replace("8003", "8005")
     assert remote("plan", "/mnt/new", text=changed).returncode == 2
     assert remote("apply", "-", text=changed).returncode == 0 and director.config.read_text() == changed
+    archive = director.node.directory / "report.tar.gz"
+    assert f"is on root@{director.node.address()}:2222: {archive}\n" in remote("report", archive).stdout
     done = remote("status", "--json", port=2223)
     assert done.returncode == 1 and "SSH connection" in json.loads(done.stdout)["error"]
     assert client.run(["lvsctl", "--host", "", "status"], check=False).returncode == 2

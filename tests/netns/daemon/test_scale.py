@@ -113,7 +113,7 @@ def test_the_beginning_of_every_service_is_told_once_and_in_order(director):
     expected = [f"s{number}" for number in range(SERVICES)]
 
     def told() -> list:
-        lines = director.node.run(["lvsctl", "--socket", director.socket, "watch", "--last", "8192", "--no-follow", "--json",
+        lines = director.node.run(["lvsctl", "--socket", director.socket, "events", "--local", "--last", "8192", "--json",
                                    "--event", "service-state"]).stdout.splitlines()
         return [json.loads(line)["object"] for line in lines]
 

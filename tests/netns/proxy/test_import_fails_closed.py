@@ -96,7 +96,7 @@ def compare(site, texts, dice) -> None:
     for port, text in enumerate(texts, 2000):
         text = text.replace("PORT", str(port))
         (site.folder / "haproxy.cfg").write_text(text)
-        imported = run("lvsd", "--import", "haproxy.cfg")
+        imported = run("lvsd-import", "haproxy.cfg")
         assert imported.returncode in (0, 2), imported.stderr + text
         (site.folder / "one.toml").write_text(imported.stdout)
         if imported.returncode == 0 or run("lvsd", "--print-effective", "--config", "one.toml").returncode == 0:

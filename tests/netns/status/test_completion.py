@@ -22,7 +22,7 @@ address = "[2001:db8::10]:80"
 servers = ["[::1]:9"]
 """
 SERVERS = {"shop/127.0.0.1:9", "shop/127.0.0.1:10", "shop6/[::1]:9"}
-COMMANDS = {"status", "health", "top", "services", "servers", "routers", "checks", "trace", "doctor", "events", "watch", "plan", "apply", "drain",
+COMMANDS = {"status", "health", "top", "servers", "routers", "trace", "doctor", "events", "run-check", "plan", "apply", "drain",
             "clients", "block", "unblock", "report",
             "undrain", "reinstate", "enable", "disable", "maintenance", "failover", "hold", "release", "weight", "config", "import", "version",
             "leave", "return", "switchover", "certificates", "cluster", "confirm", "history", "rollback", "server",
@@ -76,13 +76,13 @@ def offered(shell, director, line):
 
 
 LINES = {
-    "": COMMANDS, "ser": {"servers", "server"}, "cluster ": {"init", "join", "remove", "rekey"}, "config ": {"check"},
+    "": COMMANDS, "ser": {"servers", "server"}, "cluster ": {"init", "join", "remove", "rekey"}, "config ": {"check", "new"},
     "servers --state d": {"down", "draining", "drained"}, "events --fo": {"--follow"},
     "servers --over": {"--overridden"}, "status sh": {"shop", "shop6"}, "status --": GLOBAL | {"--all", "--help", "--json"},
     "drain ": SERVERS, "weight ": SERVERS, "drain --reason x ": SERVERS, "drain --json ": SERVERS,
     "maintenance shop/": {"shop/127.0.0.1:9", "shop/127.0.0.1:10"}, "drain shop/127.0.0.1:1": {"shop/127.0.0.1:10"},
     "enable shop6/[::1]:": {"shop6/[::1]:9"}, "failover ": {"web"}, "hold w": {"web"}, "release --json ": {"web"},
-    "routers --router ": {"web"}, "services --service ": {"shop", "shop6"},
+    "routers --router ": {"web"}, "servers --service ": {"shop", "shop6"},
     "servers --server ": {"127.0.0.1:9", "127.0.0.1:10", "[::1]:9"},
     "plan ": {"new.toml"}, "apply --force ": {"new.toml"}, "config check n": {"new.toml"}, "--socket n": {"new.toml"},
     "trace 203.0.113.7 ": {"shop", "shop6"},

@@ -306,7 +306,7 @@ def test_lvsctl_says_how_when_nobody_answers(start_demo, bus, directory):
 
 def test_lvsctl_watch_on_the_bus_ends_with_lvsd(start_demo):
     demo = start_demo()
-    watch = subprocess.Popen([program("lvsctl"), "--system", "watch"], env=demo.environment)
+    watch = subprocess.Popen([program("lvsctl"), "--system", "events", "-f"], env=demo.environment)
     try:
         rules = ("call", "org.freedesktop.DBus", "/org/freedesktop/DBus", "org.freedesktop.DBus.Debug.Stats",
                  "GetAllMatchRules")

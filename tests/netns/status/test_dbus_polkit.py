@@ -241,7 +241,7 @@ def test_may_drain_allows_the_drains_of_one_service_and_nothing_else(directory, 
             done = lvsctl(words)
             assert done.returncode == 1 and "root" in done.stderr, (way, words)
         assert lvsctl(f"drain {one} --wait --reason by-{name}").returncode == 0
-        assert f"user=ulf (for alice) reason=by-{name}" in lvsctl("watch --no-follow --last 50").stdout
+        assert f"user=ulf (for alice) reason=by-{name}" in lvsctl("events --local --last 50").stdout
         assert "would have no server" in lvsctl(f"drain {two}").stderr
         assert lvsctl(f"undrain {one}").returncode == 0
         assert lvsctl(f"maintenance {one}", 0).returncode == 0

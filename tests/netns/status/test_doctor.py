@@ -118,7 +118,7 @@ def test_services(cluster, pair):
     assert "modprobe ip_vs" in find(first, "this director cannot balance traffic", "IPVS")["command"]
     find(first, "service web has no server for its clients")
     down = find(first, "server 10.77.0.99:80 of web is down")
-    assert down["command"].startswith("lvsd --run-check ") and "/10.77.0.99:80 " in down["command"]
+    assert down["command"].startswith("lvsctl run-check ") and "/10.77.0.99:80 " in down["command"]
     first.node.sysctl({"net.ipv4.ip_forward": 0})
     off = find(first, "net.ipv4.ip_forward is 0, but this service uses NAT")
     assert off["command"] == "sysctl -w net.ipv4.ip_forward=1"

@@ -30,8 +30,8 @@ address = "{NETWORK.vip}:80"
 routes = [{{ servers = ["127.0.0.1:9", "127.0.0.1:10"] }}]
 """
 # Every command, with its arguments.
-READS = {"status": "", "top": "", "services": "", "servers": "", "routers": "", "checks": "", "certificates": "", "version": "",
-         "trace": "http://example.org/", "doctor": "", "health": "--live", "watch": "--no-follow --last 1", "plan": "", "history": "", "cluster": "",
+READS = {"status": "", "top": "", "servers": "", "routers": "", "certificates": "", "version": "",
+         "trace": "http://example.org/", "doctor": "", "health": "--live", "plan": "", "history": "", "cluster": "",
          "config check": "lvsd.toml", "import": "table", "events": "--last 1", "clients": ""}
 CHANGES = {"certificates renew": "", "block": "203.0.113.7", "unblock": "203.0.113.7", "report": "",
            "apply": "", "confirm": "", "rollback": "", "drain": SERVER, "undrain": SERVER, "enable": SERVER, "disable": SERVER,
@@ -39,7 +39,8 @@ CHANGES = {"certificates renew": "", "block": "203.0.113.7", "unblock": "203.0.1
            "release": "", "leave": "--force", "return": "", "switchover": "", "cluster init": "", "cluster join": "none",
            "cluster remove": "none", "cluster rekey": "", "reload": "", "takeover": "--force",
            "backup": "a.tgz", "restore": "a.tgz", "reinstate": SERVER}
-WITHOUT_LVSD = {"version", "doctor", "config check", "import", "backup", "restore", "report"}
+FAILS = {"run-check": f"{SERVER} --config lvsd.toml"}
+WITHOUT_LVSD = {"run-check", "version", "doctor", "config check", "import", "backup", "restore", "report"}
 
 
 def commands(*group) -> set[str]:
@@ -88,13 +89,13 @@ def director(cluster):
 
 
 def test_every_command_prints_one_document(director):
-    assert commands() == READS.keys() | CHANGES.keys()
+    assert commands() == READS.keys() | CHANGES.keys() | FAILS.keys()
     (director.node.directory / "table").write_text("-A -t 192.0.2.1:80 -s rr\n-a -t 192.0.2.1:80 -r 10.0.0.1:80 -m -w 1\n")
     for name, arguments in READS.items():
         status, document = run(director, f"{name} {arguments}")
         assert status in (0, 2) and "error" not in document and "changed" not in document, (name, document)
     assert "10.0.0.1" in run(director, "import table")[1]["toml"]
-    for name, arguments in CHANGES.items():
+    for name, arguments in (CHANGES | FAILS).items():
         status, document = run(director, f"{name} {arguments}")
         assert isinstance(document["changed"], bool) and ("error" in document) == (status != 0), (name, document)
 
@@ -109,7 +110,7 @@ def test_a_frozen_lvsd_is_a_timeout(director):
 def test_every_command_reports_wrong_usage_and_a_missing_lvsd(cluster):
     stopped = Member(cluster["d1"], CONFIG)
     for name in commands():
-        line = f"{name} {(READS | CHANGES)[name]}"
+        line = f"{name} {(READS | CHANGES | FAILS)[name]}"
         assert "--wrong" in failure(stopped, f"{line} --wrong", 2)
         assert name in WITHOUT_LVSD or "cannot reach lvsd" in failure(stopped, line)
     assert "there is no command drian" in failure(stopped, "drian", 2)
@@ -131,7 +132,7 @@ def test_a_refusal_has_its_reason(director):
 
 
 def test_the_last_line_of_a_stream_has_the_error(director):
-    with subprocess.Popen(["lvsctl", "--socket", director.socket, "watch", "--json"], stdout=subprocess.PIPE, text=True) as watch:
+    with subprocess.Popen(["lvsctl", "--socket", director.socket, "events", "-f", "--json"], stdout=subprocess.PIPE, text=True) as watch:
         assert "sequence" in json.loads(watch.stdout.readline())
         director.stop()
         assert "lvsd" in [json.loads(line) for line in watch.stdout][-1]["error"]

@@ -52,7 +52,7 @@ def lvsctl(director, *arguments, **options):
 
 
 def past(director, *arguments):
-    done = lvsctl(director, "watch", "--last", "8192", "--no-follow", "--json", *arguments)
+    done = lvsctl(director, "events", "--local", "--last", "8192", "--json", *arguments)
     return [json.loads(line) for line in done.stdout.splitlines()]
 
 
@@ -74,7 +74,7 @@ def test_the_log_and_the_stream_tell_the_same(node):
 
 def test_watch_follows_and_ends_with_lvsd(node):
     director = started(node, ROUTER)
-    watch = node.start("watch", ["lvsctl", "--socket", director.socket, "watch", "--last", "1", "--json"])
+    watch = node.start("watch", ["lvsctl", "--socket", director.socket, "events", "-f", "--last", "1", "--json"])
     wait_for(lambda: watch.output().count("\n") >= 1, DEADLINE, "the last event is shown")
     director.reload(ROUTER.replace("150", "160"))
     wait_for(lambda: '"event":"reload"' in watch.output(), DEADLINE, "watch shows the reload")
@@ -98,7 +98,7 @@ def test_watch_filters_and_reads_well(node):
     checks = past(director, "--event", "check-state")
     assert {event["object"] for event in checks} == {"tcp 127.0.0.1:9", "tcp 127.0.0.1:10"}
     assert "refused" in checks[0]["reason"]
-    text = lvsctl(director, "watch", "--last", "100", "--no-follow").stdout
+    text = lvsctl(director, "events", "--local", "--last", "100").stdout
     assert re.search(r"^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} +\d+  warning  server-state +127.0.0.1:9 is down from=starting "
                      r"service=shop", text, re.M), text
 
@@ -113,12 +113,9 @@ def test_lists(node):
     assert [(row["service"], row["address"], row["state"]) for row in rows] == \
         [("shop", "127.0.0.1:9", "down"), ("shop", "127.0.0.1:10", "down")]
     assert json.loads(lvsctl(director, "servers", "--service", "x*", "--json").stdout) == []
-    assert [row["server"] for row in json.loads(lvsctl(director, "checks", "--server", "*:9", "--json").stdout)] == \
-        ["127.0.0.1:9"]
     assert json.loads(lvsctl(director, "routers", "--json").stdout)[0]["router"] == "web"
-    assert json.loads(lvsctl(director, "services", "--state", "down", "--json").stdout)[0]["name"] == "shop"
     assert json.loads(lvsctl(director, "version", "--json").stdout)["lvsd"]
-    assert "shop" in lvsctl(director, "services").stdout and "127.0.0.1:9 " in lvsctl(director, "servers").stdout
+    assert "127.0.0.1:9 " in lvsctl(director, "servers").stdout
     assert lvsctl(director, "servers", "--state", "sleepy", check=False).returncode == 2
 
 

@@ -143,7 +143,7 @@ def test_valid_secrets_stay_hidden(onlooker):
                          for check in server["checks"]), DEADLINE, "every check has run")
     director.config.write_text(file_with(valid_secrets("b")))
     traces = [f"trace http://example.org:{9000 + number}/" for number, (place, _, _) in enumerate(secrets) if place == "http_route"]
-    onlooker.assert_no_secret("status", "services", "servers", "routers", "checks --history", "certificates", "cluster", "history",
+    onlooker.assert_no_secret("status", "status *", "status */*", "servers", "routers", "certificates", "cluster", "history",
                               "doctor", "plan", *traces)
     assert MARK not in wait_for(onlooker.cluster_link, DEADLINE, "a message on the cluster link")
     assert "(hidden)" in added and MARK not in added
@@ -213,7 +213,7 @@ def test_routes_that_differ_only_in_secrets_get_numbers(onlooker):
 def test_the_refusal_of_another_director_is_not_in_the_events(make_cluster):
     cluster = make_cluster(topology.dr(directors=2, servers=0, clients=1))
     first, second = make_members([cluster["d1"], cluster["d2"]], file_with())
-    watch = first.node.start("watch", ["lvsctl", "--socket", first.socket, "watch", "--json"])
+    watch = first.node.start("watch", ["lvsctl", "--socket", first.socket, "events", "-f", "--json"])
     wait_for(lambda: first.lvsctl("reload") and watch.output(), DEADLINE, "it watches")
     second.config.write_text(file_with() + "# by hand\n")
     first.config.write_text(file_with() + "priority = 120\n")

@@ -153,8 +153,8 @@ def test_json_and_metrics_keep_their_members(pair):
     def has_all() -> bool:
         # `recent_rates` is empty below one connection a second.
         first.node.run(["curl", "-sfk", "--http1.0", "--no-alpn", "--resolve", f"example.org:443:{NETWORK.vip}", "https://example.org/?[1-20]"])
-        for line in ("services", "servers", "routers", "checks", "certificates", "history", "cluster", "version", "doctor", "health --live",
-                     "watch --no-follow --last 1", "events --last 1", "plan"):
+        for line in ("servers", "routers", "certificates", "history", "cluster", "version", "doctor", "health --live",
+                     "events --last 1", "plan"):
             ask(first, line)
         for director in pair:
             ask(director, "status")

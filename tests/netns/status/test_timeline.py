@@ -50,7 +50,7 @@ def test_the_events_of_a_dead_director_stay_and_return_to_its_new_disk(nodes):
     print(shown.stdout)
     assert "d2 is not connected" in shown.stderr and "web-1 127.0.0.1:8001" in shown.stdout
     assert marks(first) == both
-    watched = first.lvsctl("watch", "--no-follow", "--last", "1000").stdout
+    watched = first.lvsctl("events", "--local", "--last", "1000").stdout
     assert "reason=one" in watched and "reason=two" not in watched and "stopping for a restart" in watched
     shutil.rmtree(second.state)
     second.start().join(first.invitation(), "--force")

@@ -55,7 +55,7 @@ def test_the_master_claims_again_after_a_split(make_cluster, cloud):
 def test_a_failed_claim_is_an_alert_and_outlives_a_restart(make_cluster, cloud):
     director = claiming(make_cluster(DIRECTORS)["d1"], cloud, 150, "[ -e works ] || { echo bad token >&2; exit 7; }")
     wait_for(lambda: "status 7" in director.evidence("claim"), 30, "the alert")
-    events = director.node.run(["lvsctl", "--socket", director.socket, "watch", "--no-follow", "--last", "99"]).stdout
+    events = director.node.run(["lvsctl", "--socket", director.socket, "events", "--local", "--last", "99"]).stdout
     assert "bad token" in director.log() and "status 7" in events and "bad token" not in events + str(director.status())
     director.restart()
     wait_for(lambda: "status 7" in director.evidence("claim"), 30, "the next lvsd tries, too")

@@ -39,8 +39,8 @@ TEST(Screens, NoneIsWiderThanTheTerminal) {
         const View view{false, state::at(100), width};
         for (const auto& text :
              {render_brief(overview, view), render_status(snapshot, view), render_service(snapshot.services[0], view),
-              services_table(snapshot, {}, view), servers_table(snapshot, {}, view), routers_table(snapshot, {}, view),
-              checks_table(snapshot, {}, view)}) {
+              servers_table(snapshot, {}, view), routers_table(snapshot, {}, view),
+              checks_table(snapshot.services[0], CheckDetail::history, view)}) {
             ASSERT_LE(widest_line(text), width) << text;
             ASSERT_EQ(text, state::to_utf8(text)) << "a character was cut";
         }

@@ -251,8 +251,8 @@ def test_trackers_see_processes_and_files_of_other_users_within_the_unit(service
 
 
 def test_the_journal_has_fields_ids_and_explanations(service):
-    """The same events as `lvsctl watch`, with the same numbers; each kind with its own message id, explained by -x."""
-    told = map(json.loads, run("lvsctl", "watch", "--last", "8192", "--no-follow", "--json").stdout.splitlines())
+    """The same events as `lvsctl events --local`, with the same numbers; each kind with its own message id, explained by -x."""
+    told = map(json.loads, run("lvsctl", "events", "--local", "--last", "8192", "--json").stdout.splitlines())
     events = [event for event in told if event["severity"] != "debug"]  # the log leaves those out
     starts = [n for n in range(1, len(events)) if events[n]["sequence"] <= events[n - 1]["sequence"]]
     events = events[max(starts, default=0):]  # the others are from a former lvsd
