@@ -36,8 +36,6 @@ Style style_of(ServerState value) {
         case ServerState::draining:
         case ServerState::drained:
             return Style::warn;
-        case ServerState::maintenance:
-            return Style::warn;
         case ServerState::standby:
             return Style::dim;
         case ServerState::sorry:

@@ -58,8 +58,7 @@ int change_servers(const Context& context, const MethodCall& call, const std::st
         }));
         return report_json(*answer);
     }
-    if (action == "drain" || action == "disable" || action == "maintenance")
-        warn_of_empty_services(context, services.pattern, whole.at("servers").as_array());
+    if (action == "drain") warn_of_empty_services(context, services.pattern, whole.at("servers").as_array());
     std::string out;
     for (const auto& server : whole.at("servers").as_array())
         out += fmt::format("{}: {}/{}\n", action, text_of(server.at("service")), text_of(server.at("server")));
@@ -124,63 +123,98 @@ protected:
     bool force_ = false, is_dry_run_ = false;
 };
 
+// A command that sets or ends an override.
 class ServerCommand : public GuardedCommand {
-public:
-    enum class Takes { nothing, reason, timeout, weight };
-    ServerCommand(const char* action, Takes takes) : action_(action), takes_(takes) {}
-
-    void declare(CLI::App& app) override {
+protected:
+    void declare_server(CLI::App& app) {
         app.add_option("SERVER", target_, "SERVICE/ADDRESS:PORT; ADDRESS[:PORT] means this server in every service")
             ->required();
-        if (takes_ == Takes::weight)
-            app.add_option("WEIGHT", weight_, "0 to 65535, or `reset` for the configured weight")->required();
         app.add_flag("--local", is_local_, "only on this director");
-        declare_guard(app, takes_ != Takes::nothing);
-        if (takes_ == Takes::nothing) return;
-        app.footer(
-            "The override holds on all members of the cluster, and survives reloads and restarts of lvsd. lvsctl "
-            "status shows it.");
+    }
+
+    void declare_override(CLI::App& app) {
+        declare_guard(app, true);
         app.add_option("--reason", reason_, "reason for other operators; lvsctl status shows it")->type_name("TEXT");
         app.add_option("--for", expires_, "end the override after this time; default: never")
             ->check(is_duration())
             ->check(is_not_zero());
-        if (takes_ != Takes::timeout) return;
+        app.footer(
+            "The override holds on all members of the cluster, and survives reloads and restarts of lvsd. lvsctl "
+            "status shows it.");
+    }
+
+    [[nodiscard]] int send_override(const Context& context, const std::string& action, CallOptions options = {}) const {
+        options["expires_us"] = microseconds(expires_);
+        options["reason"] = reason_;
+        options["local"] = is_local_;
+
+        const int status = send(context, {"OverrideServer", {target_, action, options}}, action);
+        if (status == kDone && !is_dry_run_ && !is_local_) warn_of_other_directors(context);
+        return status;
+    }
+
+    std::string target_, reason_, expires_;
+    bool is_local_ = false;
+};
+
+class Drain : public ServerCommand {
+public:
+    void declare(CLI::App& app) override {
+        declare_server(app);
+        declare_override(app);
         app.add_flag("--wait", waits_, "return when the server has no connection on any director");
+        auto* now = app.add_flag("--now", cuts_at_once_, "cut its connections at once");
         app.add_option("--timeout", timeout_, "cut connections that are still open after this time; default: never")
             ->check(is_duration())
-            ->check(is_not_zero());
+            ->check(is_not_zero())
+            ->excludes(now);
     }
 
     int run(const Context& context) override {
-        std::string action = action_;
-        std::uint32_t weight = 0;
-        if (takes_ == Takes::weight && weight_ == "reset") {
-            action = "reset-weight";
-        } else if (takes_ == Takes::weight) {
-            const auto number = parse_number(weight_);
-            if (!number || *number > 65535)
-                return report_failure(fmt::format("invalid WEIGHT {}: expected 0 to 65535 or `reset`", weight_),
-                                      kUsage);
-            weight = static_cast<std::uint32_t>(*number);
-        }
-        const CallOptions options{{"weight", weight},
-                                  {"timeout_us", microseconds(timeout_)},
-                                  {"expires_us", microseconds(expires_)},
-                                  {"reason", reason_},
-                                  {"local", is_local_}};
-        const MethodCall call{"OverrideServer", {target_, action, options}};
-        const int status = send(context, call, action);
-        if (is_dry_run_) return status;
-        if (status == kDone && !is_local_) warn_of_other_directors(context);
-        if (status != kDone || !waits_) return status;
-        return wait_until_drained(context, target_, is_local_, std::chrono::microseconds(microseconds(timeout_)));
+        const std::uint64_t timeout_us = cuts_at_once_ ? 1 : microseconds(timeout_);  // 0 would mean never
+        const int status = send_override(context, "drain", {{"timeout_us", timeout_us}});
+        if (status != kDone || is_dry_run_ || !waits_) return status;
+        return wait_until_drained(context, target_, is_local_, std::chrono::microseconds(timeout_us));
     }
 
 private:
-    const char* action_;
-    Takes takes_;
-    std::string target_, weight_, reason_, expires_, timeout_;
-    bool is_local_ = false, waits_ = false;
+    std::string timeout_;
+    bool waits_ = false, cuts_at_once_ = false;
+};
+
+class Enable : public ServerCommand {
+public:
+    void declare(CLI::App& app) override {
+        declare_server(app);
+        declare_guard(app, false);
+        app.add_flag("--reinstate", reinstates_, "also trust a deposed primary, which may lack its successor's writes");
+    }
+
+    int run(const Context& context) override { return send_override(context, reinstates_ ? "reinstate" : "enable"); }
+
+private:
+    bool reinstates_ = false;
+};
+
+class SetWeight : public ServerCommand {
+public:
+    void declare(CLI::App& app) override {
+        declare_server(app);
+        app.add_option("WEIGHT", weight_, "0 to 65535, or `reset` for the configured weight")->required();
+        declare_override(app);
+    }
+
+    int run(const Context& context) override {
+        if (weight_ == "reset") return send_override(context, "reset-weight");
+
+        const auto number = parse_number(weight_);
+        if (!number || *number > 65535)
+            return report_failure(fmt::format("invalid WEIGHT {}: expected 0 to 65535 or `reset`", weight_), kUsage);
+        return send_override(context, "weight", {{"weight", static_cast<std::uint32_t>(*number)}});
+    }
+
+private:
+    std::string weight_;
 };
 
 class AddServer : public GuardedCommand {
@@ -220,44 +254,6 @@ public:
 
 private:
     std::string target_;
-};
-
-class Reinstate : public GuardedCommand {
-public:
-    void declare(CLI::App& app) override {
-        app.add_option("SERVER", target_, "SERVICE/ADDRESS:PORT; ADDRESS[:PORT] means this server in every service")
-            ->required();
-        declare_guard(app, false);
-        app.footer("If clients return to it, they do not see the writes that only its successor has.");
-    }
-    int run(const Context& context) override {
-        const std::string action = "reinstate";
-        const int status = send(context, {"OverrideServer", {target_, action, CallOptions{}}}, action);
-        if (status == kDone && !is_dry_run_) warn_of_other_directors(context);
-        return status;
-    }
-
-private:
-    std::string target_;
-};
-
-struct Drain : ServerCommand {
-    Drain() : ServerCommand("drain", Takes::timeout) {}
-};
-struct Undrain : ServerCommand {
-    Undrain() : ServerCommand("undrain", Takes::nothing) {}
-};
-struct Enable : ServerCommand {
-    Enable() : ServerCommand("enable", Takes::nothing) {}
-};
-struct Disable : ServerCommand {
-    Disable() : ServerCommand("disable", Takes::reason) {}
-};
-struct Maintenance : ServerCommand {
-    Maintenance() : ServerCommand("maintenance", Takes::timeout) {}
-};
-struct SetWeight : ServerCommand {
-    SetWeight() : ServerCommand("weight", Takes::weight) {}
 };
 
 // ---- routers ----------------------------------------------------------------------------------------------
@@ -368,13 +364,9 @@ struct Join : Command {
 constexpr std::array kChange{
     CommandRow{"drain", "send no new connections to a server, and remove it when its connections have ended",
                "lvsctl drain web/10.0.0.11:80 --wait --reason deploy", make_command<Drain>},
-    CommandRow{"undrain", "end `drain`", "lvsctl undrain web/10.0.0.11:80", make_command<Undrain>},
-    CommandRow{"enable", "end `disable`, `drain` or `maintenance`", "lvsctl enable web/10.0.0.11:80",
-               make_command<Enable>},
-    CommandRow{"disable", "remove a server at once, without waiting for its connections to end",
-               "lvsctl disable web/10.0.0.11:80", make_command<Disable>},
-    CommandRow{"maintenance", "drain a server and ignore it in the state of its service",
-               "lvsctl maintenance web/10.0.0.11:80", make_command<Maintenance>},
+    CommandRow{"enable", "end `drain`, and wait until the server has passed its checks",
+               "lvsctl enable web/10.0.0.11:80", make_command<Enable>},
+    CommandRow{"undrain", "another name for `enable`", "lvsctl undrain web/10.0.0.11:80", make_command<Enable>},
     CommandRow{"failover", "make the other director master at once", "lvsctl failover public", make_command<Failover>},
     CommandRow{"hold", "prevent this director from becoming master", "lvsctl hold public", make_command<Hold>},
     CommandRow{"release", "end `hold` or `failover`", "lvsctl release public", make_command<Release>},
@@ -383,8 +375,6 @@ constexpr std::array kChange{
     CommandRow{"return", "end `leave`", "lvsctl return", make_command<Join>},
     CommandRow{"weight", "set the weight of a server in place of the configured one",
                "lvsctl weight web/10.0.0.11:80 5 --for 1h", make_command<SetWeight>},
-    CommandRow{"reinstate", "allow a deposed primary to be chosen again", "lvsctl reinstate db/10.0.0.11:5432",
-               make_command<Reinstate>},
     CommandRow{"server", "add or remove a server without changing the configuration file",
                "lvsctl server add web/10.0.0.13:80", nullptr},
     CommandRow{"server add", "add a server to a service without changing the configuration file",

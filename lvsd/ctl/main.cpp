@@ -32,7 +32,7 @@ constexpr HelpSection kHelp[] = {
     {"Show the state", "status health top servers routers certificates version"},
     {"Find a fault", "doctor events trace run-check report"},
     {"Change the configuration", "plan apply confirm history rollback reload"},
-    {"Take servers out and in", "drain undrain maintenance disable enable weight reinstate server"},
+    {"Take servers out and in", "drain enable undrain weight server"},
     {"Find and stop a client", "clients block unblock"},
     {"Move traffic between directors", "switchover failover takeover hold release leave return"},
     {"Set up", "cluster config import backup restore"},

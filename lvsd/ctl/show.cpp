@@ -183,7 +183,7 @@ public:
                         "show only servers of services whose name matches, for example 'web-*'");
         declare_pattern(app, "--server", filter_.servers,
                         "show only servers whose ADDRESS:PORT matches, for example '10.0.0.*'");
-        declare_state(app, {"starting", "up", "down", "draining", "drained", "maintenance", "standby", "sorry"},
+        declare_state(app, {"starting", "up", "down", "draining", "drained", "standby", "sorry"},
                       "show only servers that are neither up nor standby");
         app.add_flag("--overridden", filter_.overridden, "show only servers with an override set by an operator");
     }

@@ -73,24 +73,11 @@ struct RenewCertificates {
 
 // ---- servers. A target is "SERVICE/SERVER", or "SERVER" in every service.
 
-enum class ServerAction : std::uint8_t {
-    enable,
-    disable,
-    drain,
-    undrain,
-    maintenance,
-    weight,
-    reset_weight,
-    reinstate
-};
-inline constexpr std::array kServerActions{Word{ServerAction::enable, "enable"},
-                                           Word{ServerAction::disable, "disable"},
-                                           Word{ServerAction::drain, "drain"},
-                                           Word{ServerAction::undrain, "undrain"},
-                                           Word{ServerAction::maintenance, "maintenance"},
-                                           Word{ServerAction::weight, "weight"},
-                                           Word{ServerAction::reset_weight, "reset-weight"},
-                                           Word{ServerAction::reinstate, "reinstate"}};
+// `reinstate` is an `enable` that also lets a deposed primary be chosen again.
+enum class ServerAction : std::uint8_t { enable, drain, weight, reset_weight, reinstate };
+inline constexpr std::array kServerActions{
+    Word{ServerAction::enable, "enable"}, Word{ServerAction::drain, "drain"}, Word{ServerAction::weight, "weight"},
+    Word{ServerAction::reset_weight, "reset-weight"}, Word{ServerAction::reinstate, "reinstate"}};
 constexpr auto& words(ServerAction) {
     return kServerActions;
 }
@@ -100,7 +87,7 @@ struct OverrideServer {
     ServerAction action = ServerAction::enable;
     std::uint32_t weight = 0;  // for ServerAction::weight
     std::string reason{};
-    Duration timeout{};     // drain, maintenance: connections left then are cut; 0: never
+    Duration timeout{};     // drain: connections left then are cut; 0: never
     Duration expires{};     // the override ends then; 0: never
     bool is_local = false;  // only on this director
     bool force = false, is_dry_run = false;

@@ -17,7 +17,6 @@ namespace json = boost::json;
 constexpr int kVersion = 1;
 constexpr std::uint8_t kHighestTier = 15;
 constexpr std::int64_t kLatest = INT64_MAX / 2000;  // microseconds
-constexpr std::array kModes{engine::Admin::disabled, engine::Admin::draining, engine::Admin::maintenance};
 
 void add_line(std::string& out, const json::object& record) {
     out.append(json::serialize(record)).push_back('\n');
@@ -28,19 +27,25 @@ void print_overrides(std::string& out, const engine::ServerId& server, const eng
     const auto wall_us = [&machine](const std::optional<Time>& time) -> std::int64_t {
         return time ? std::max<std::int64_t>(1, (time->time_since_epoch().count() + machine.wall_offset_ns) / 1000) : 0;
     };
-    const auto add = [&](std::string_view kind, const auto& one, std::int64_t weight, std::optional<Time> deadline) {
-        add_line(out, {{"override", kind},
-                       {"service", server.first},
-                       {"server", to_string(server.second)},
-                       {"host", value.host},
-                       {"weight", weight},
-                       {"expires_us", wall_us(one.expires)},
-                       {"deadline_us", wall_us(deadline)},
-                       {"reason", one.reason},
-                       {"order", one.order}});
+    const auto record_for = [&](std::string_view kind, const auto& one, std::int64_t weight,
+                                std::optional<Time> deadline) {
+        return json::object{{"override", kind},
+                            {"service", server.first},
+                            {"server", to_string(server.second)},
+                            {"host", value.host},
+                            {"weight", weight},
+                            {"expires_us", wall_us(one.expires)},
+                            {"deadline_us", wall_us(deadline)},
+                            {"reason", one.reason},
+                            {"order", one.order}};
     };
-    if (value.admin) add(engine::to_string(value.admin->mode), *value.admin, 0, value.admin->deadline);
-    if (value.weight) add("weight", *value.weight, value.weight->weight.value(), std::nullopt);
+
+    if (value.admin) {
+        auto record = record_for("draining", *value.admin, 0, value.admin->deadline);
+        if (value.admin->is_limited) record["limited"] = true;
+        add_line(out, record);
+    }
+    if (value.weight) add_line(out, record_for("weight", *value.weight, value.weight->weight.value(), std::nullopt));
 }
 
 // There can be 10,000 of these lines, and no name or address needs escaping.
@@ -105,18 +110,17 @@ private:
         const auto expires = get<std::int64_t>("expires_us"), deadline = get<std::int64_t>("deadline_us");
         const auto order = get<std::uint64_t>("order");
         const auto weight = Weight::make(get<std::int64_t>("weight")).value();
-        const auto* mode = std::ranges::find(kModes, kind, [](auto each) { return engine::to_string(each); });
-        if (mode == kModes.end() && kind != "weight") return false;
+        if (kind != "draining" && kind != "weight") return false;
         if (std::min(expires, deadline) < 0 || std::max(expires, deadline) > kLatest) return false;
         const auto time = [this](std::int64_t us) {
             return us == 0 ? std::nullopt : std::optional(Time(Duration(us * 1000 - machine_.wall_offset_ns)));
         };
         auto& entry = out_.overrides[{get("service"), parse_endpoint(get("server")).value()}];
         entry.host = host;
-        if (mode == kModes.end())
+        if (kind == "weight")
             entry.weight = {weight, reason, time(expires), order};
         else
-            entry.admin = {*mode, reason, time(expires), time(deadline), order};
+            entry.admin = {reason, time(expires), time(deadline), order, has("limited") && get<bool>("limited")};
         return true;
     }
 

@@ -16,7 +16,7 @@ namespace lvs::protobuf {
 LVS_PROTO_FIELDS(Endpoint, address, port);
 LVS_PROTO_FIELDS(director::ServerRef, service, address, server, host);
 LVS_PROTO_FIELDS(director::ServerOrder, id, target, action, reason, weight, timeout, expires, director, replaces,
-                 former, user);
+                 former, user, is_limited);
 LVS_PROTO_FIELDS(director::AddedServer, target, weight, route);
 LVS_PROTO_FIELDS(director::DeposedServer, target, successor);
 LVS_PROTO_FIELDS(director::BlockedClient, network, expires, reason, user, director, is_forced);

@@ -13,11 +13,11 @@
 //                started (kernel_seen): a restart of lvsd never takes a working server out.
 //   up           its checks pass, all or any of them; without checks it is always up. After an outage
 //                it gets its weight in steps over `slow_start`, unless the whole service comes back.
-//   down         its checks fail (weight 0, or out of the table, as on_failure says), or it was disabled.
+//   down         its checks fail (weight 0, or out of the table, as on_failure says).
 //   draining     takes no new connections; leaves the table when the old ones are gone or at the deadline.
 //                Servers drain when a reload removes them or their service, or when the operator drains them.
-//   drained      the operator has drained it, and its connections have ended. It counts as `maintenance` does.
-//   maintenance  taken out by the operator; counts neither for nor against its service.
+//   drained      the operator has drained it, and its connections have ended.
+//                It counts neither for nor against its service.
 //   standby      healthy, but not chosen or of a tier that is not needed; or it fails its checks only because it has
 //                another role; or the sorry server while it is not needed.
 //   sorry        the sorry server, serving because there is no quorum.
@@ -127,15 +127,12 @@ using model::to_string;
 
 using ServerId = std::pair<std::string, Endpoint>;  // service, server
 
-enum class Admin : std::uint8_t { disabled, draining, maintenance };
-[[nodiscard]] std::string_view to_string(Admin mode);
-
-struct AdminOverride {
-    Admin mode = Admin::disabled;
+struct AdminOverride {  // a drain by an operator
     std::string reason;
     std::optional<Time> expires;   // the override ends at this time
-    std::optional<Time> deadline;  // draining, maintenance: connections left then are cut
+    std::optional<Time> deadline;  // connections left then are cut
     std::uint64_t order = 0;       // the cluster's order that it follows; 0: only this director has it
+    bool is_limited = false;       // a user of `may_drain` has given it, so such a user may change it
     friend bool operator==(const AdminOverride&, const AdminOverride&) = default;
 };
 struct WeightOverride {
@@ -222,7 +219,7 @@ struct PanicChanged {  // the service starts or stops using servers that fail th
 };
 struct OverrideEnded {
     ServerId server;
-    std::string what;         // "weight", "maintenance"
+    std::string what;         // "weight" or "draining"
     bool has_expired = true;  // false: its service is gone, and another service has taken the name
 };
 struct OverrideMoved {  // the service has another name, or the host name another address

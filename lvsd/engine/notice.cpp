@@ -164,8 +164,7 @@ bool takes_clients(const ServiceStatus& service, const ServerStatus& server) {
 bool may_have_clients(const ServiceStatus& service, const ServerStatus& server) {
     if (server.is_displaced) return false;
     return takes_clients(service, server) ||
-           (server.state != ServerState::down && server.state != ServerState::drained &&
-            server.state != ServerState::maintenance);
+           (server.state != ServerState::down && server.state != ServerState::drained);
 }
 
 std::set<Endpoint> working_servers(const ServiceStatus& service) {
@@ -530,7 +529,7 @@ private:
     std::map<const ServiceStatus*, const ServiceStatus*> successors_;  // likewise
     std::map<CheckId, bool> tried_;                                    // true: passed
     std::set<CheckId> new_checks_;
-    std::set<Endpoint> taken_out_;  // servers that are drained, disabled or in maintenance in any service
+    std::set<Endpoint> taken_out_;  // servers that are drained in any service
 };
 
 }  // namespace

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The plan and the guard of drain, disable, maintenance and weight.
+// The plan and the guard of drain, enable and weight.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -62,7 +62,7 @@ std::string first_loss(const ServiceStatus& before, const ServiceStatus& after) 
 void plan_overrides(OverridePlan& plan, const ServiceStatus& before, const ServiceStatus& after) {
     const auto& service = before.config->name;
     const auto mode_text = [](const ServerStatus& server) {
-        return server.overrides.admin ? to_string(server.overrides.admin->mode) : to_string(server.state);
+        return to_string(server.overrides.admin ? ServerState::draining : server.state);
     };
     for (std::size_t i = 0; i < before.servers.size(); ++i) {
         const auto& was = before.servers[i];

@@ -35,29 +35,12 @@ Endpoint follow_host(const model::VirtualService& service, const Endpoint& addre
 
 }  // namespace
 
-std::string_view to_string(Admin mode) {
-    switch (mode) {
-        case Admin::disabled:
-            return "disabled";
-        case Admin::draining:
-            return "draining";
-        case Admin::maintenance:
-            return "maintenance";
-    }
-    return "?";
-}
-
-// A running drain continues if only its deadline changes, or its mode between draining and maintenance.
+// A running drain continues if only its deadline changes.
 void take_overrides(Time now, ServerStatus& status, Server& server, const Overrides& value) {
-    const auto mode_of = [](const Overrides& o) { return o.admin ? std::optional(o.admin->mode) : std::nullopt; };
-    const auto drains = [&mode_of](const Overrides& o) {
-        const auto mode = mode_of(o);
-        return mode == Admin::draining || mode == Admin::maintenance;
-    };
-    const bool drained_before = drains(status.overrides) && status.drain;
+    const bool drained_before = status.overrides.admin && status.drain;
     status.overrides = value;
     if (!value.admin && !drained_before) return;  // a reload can drain the sorry server without an override
-    if (!drains(value))
+    if (!value.admin)
         end_drain(status, server);
     else if (!drained_before)
         begin_drain(now, status, server, value.admin->deadline);
@@ -104,7 +87,7 @@ void Engine::Impl::move_overrides(const std::vector<ServiceIdentity>& before, co
     for (auto [id, value] : std::exchange(overrides, {})) {
         const auto successor = successors.find(id.first);
         if (successor != successors.end() && successor->second == nullptr) {
-            if (value.admin) out.emplace_back(OverrideEnded{id, std::string(to_string(value.admin->mode)), false});
+            if (value.admin) out.emplace_back(OverrideEnded{id, "draining", false});
             if (value.weight) out.emplace_back(OverrideEnded{id, "weight", false});
             continue;
         }
@@ -149,7 +132,7 @@ void Engine::Impl::expire_overrides(Time now, Changes& out) {
         const auto server = expiries.begin()->second;
         auto value = overrides.at(server);
         if (value.admin && value.admin->expires && *value.admin->expires <= now) {
-            out.emplace_back(OverrideEnded{server, std::string(to_string(value.admin->mode))});
+            out.emplace_back(OverrideEnded{server, "draining"});
             value.admin.reset();
         }
         if (value.weight && value.weight->expires && *value.weight->expires <= now) {

@@ -158,9 +158,8 @@ std::vector<std::string> revived_lines(const Plan& plan) {
     for (const auto& [server, value] : plan.revived) {
         const auto name = server.first + "/" + to_string(server.second);
         if (value.admin)
-            out.push_back(
-                fmt::format("{0} still has the override `{1}`, so it is not used; to end that: lvsctl enable {0}", name,
-                            to_string(value.admin->mode)));
+            out.push_back(fmt::format(
+                "{0} still has the override `draining`, so it is not used; to end that: lvsctl enable {0}", name));
         if (value.weight)
             out.push_back(fmt::format("{0} still has the override `weight {1}`; to end that: lvsctl weight {0} reset",
                                       name, value.weight->weight.value()));

@@ -180,18 +180,9 @@ struct Shown {
 
 Shown shown_taken_out(const ServerStatus& status, const Server& server) {
     const auto& admin = *status.overrides.admin;
-    const auto note = admin.reason.empty() ? "" : ": " + admin.reason;
-    const auto reason = std::string(to_string(admin.mode)) + note;
-    switch (admin.mode) {
-        case Admin::disabled:
-            return {ServerState::down, reason};
-        case Admin::draining:
-            if (server.drained) return {ServerState::drained, "drained" + note};
-            return {ServerState::draining, reason + connections_left(status)};
-        case Admin::maintenance:
-            return {ServerState::maintenance, reason + (server.drained ? "" : connections_left(status))};
-    }
-    return {ServerState::down, reason};
+    const auto reason = admin.reason.empty() ? std::string("by an operator") : admin.reason;
+    if (server.drained) return {ServerState::drained, reason};
+    return {ServerState::draining, reason + connections_left(status)};
 }
 
 Shown shown_sorry(const Service& service, const Server& server) {

@@ -348,9 +348,10 @@ constexpr std::array kService{
                {.key = "may_drain",
                 .min = 1,
                 .max = 64,
-                .doc = "Local users who may run `lvsctl drain` and `undrain` for the servers of this service, without "
-                       "being in the group lvsd. A name after `@` is a group. They cannot use `--force` or `--local`, "
-                       "and cannot end `disable` or `maintenance`.",
+                .doc = "Local users who may run `lvsctl drain` and `enable` for the servers of this service, without "
+                       "being in the group lvsd. A name after `@` is a group. They cannot use `--force`, `--local` or "
+                       "`--now`, "
+                       "and cannot change a drain of root or of the group lvsd.",
                 .example = R"(["deploy", "@web-team"])"}))),
     KeyRow(used_on(Planes::any), Audience::everybody, Impact::computed,
            member<&VirtualService::require>({.key = "require",

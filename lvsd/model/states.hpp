@@ -11,17 +11,16 @@ enum class ServerState : std::uint8_t {
     starting,  // no verdict yet
     up,
     down,
-    draining,     // takes no new connections, old ones run out
-    drained,      // drained by the operator, and its connections have ended
-    maintenance,  // taken out by the operator
-    standby,      // the sorry server or one of a higher tier, not needed now
-    sorry,        // the sorry server, serving because there is no quorum
+    draining,  // takes no new connections, old ones run out
+    drained,   // drained by the operator, and its connections have ended
+    standby,   // the sorry server or one of a higher tier, not needed now
+    sorry,     // the sorry server, serving because there is no quorum
 };
 inline constexpr std::array kServerStates{
     Word{ServerState::starting, "starting"}, Word{ServerState::up, "up"},
     Word{ServerState::down, "down"},         Word{ServerState::draining, "draining"},
-    Word{ServerState::drained, "drained"},   Word{ServerState::maintenance, "maintenance"},
-    Word{ServerState::standby, "standby"},   Word{ServerState::sorry, "sorry"}};
+    Word{ServerState::drained, "drained"},   Word{ServerState::standby, "standby"},
+    Word{ServerState::sorry, "sorry"}};
 constexpr auto& words(ServerState) {
     return kServerStates;
 }

@@ -313,9 +313,9 @@ private:
                 fmt::format("server {} of {} is deposed, but says that it is the primary", server.title(),
                             service.name),
                 "it may lack the writes of its successor, so it gets no clients until it has been a replica",
-                fmt::format("make it a replica; or, if its data is the right one: lvsctl reinstate '{}/{}'",
+                fmt::format("make it a replica; or, if its data is the right one: lvsctl enable --reinstate '{}/{}'",
                             service.name, to_string(server.address)));
-        if (!server.obstacle.empty() && server.state != ServerState::maintenance && count(AlertKind::check_refused))
+        if (!server.obstacle.empty() && server.state != ServerState::drained && count(AlertKind::check_refused))
             add(AlertKind::check_refused, {},
                 fmt::format("server {} of {} lives, but cannot be checked", server.title(), service.name),
                 server.obstacle, command_to_try(server));
@@ -400,12 +400,9 @@ private:
     void check_server(const Service& service, const Server& server) {
         constexpr std::int32_t kSoon = 14;  // days
         const auto name = [&] { return fmt::format("{} of {}", server.title(), service.name); };
-        const bool is_taken_out = !server.overrides.empty() && server.overrides.front().kind != OverrideKind::weight;
         if (server.state == ServerState::down && count(AlertKind::server_down))
-            add(AlertKind::server_down, server.since,
-                fmt::format("server {} is {}", name(), is_taken_out ? "taken out" : "down"), server.reason,
-                is_taken_out ? fmt::format("lvsctl enable '{}/{}'", service.name, to_string(server.address))
-                             : command_to_try(server));
+            add(AlertKind::server_down, server.since, fmt::format("server {} is down", name()), server.reason,
+                command_to_try(server));
         for (const auto& each : server.pools) {
             if (!each.down.empty() && count(AlertKind::server_down))
                 add(AlertKind::server_down, {}, fmt::format("server {} is down in pool {}", name(), each.pool),

@@ -406,20 +406,19 @@ struct Traffic {  // from the kernel or lvsd-proxy: cumulative, and current rate
     friend bool operator==(const Traffic&, const Traffic&) = default;
 };
 
-enum class OverrideKind : std::uint8_t { disabled, draining, maintenance, weight };
-inline constexpr std::array kOverrideKinds{
-    Word{OverrideKind::disabled, "disabled"}, Word{OverrideKind::draining, "draining"},
-    Word{OverrideKind::maintenance, "maintenance"}, Word{OverrideKind::weight, "weight"}};
+enum class OverrideKind : std::uint8_t { draining, weight };
+inline constexpr std::array kOverrideKinds{Word{OverrideKind::draining, "draining"},
+                                           Word{OverrideKind::weight, "weight"}};
 constexpr auto& words(OverrideKind) {
     return kOverrideKinds;
 }
 
 struct Override {  // an operator's override for a server
-    OverrideKind kind = OverrideKind::disabled;
+    OverrideKind kind = OverrideKind::draining;
     std::uint32_t weight = 0;  // for OverrideKind::weight: replaces the configured weight
     std::string reason;
     WallTime expires;       // the override ends at this time; zero: never
-    WallTime deadline;      // draining, maintenance: connections left then are cut
+    WallTime deadline;      // draining: connections left then are cut
     bool is_local = false;  // the other members of the cluster do not have it
     friend bool operator==(const Override&, const Override&) = default;
 };

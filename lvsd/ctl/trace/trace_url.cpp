@@ -67,9 +67,8 @@ void share_out(Traced& out, const HttpRoute& route, const Service& service) {
         out.why += "\nThe servers take turns by weight";
     else
         out.why += fmt::format("\nOnly lvsd-proxy knows the server: scheduler {} chooses it", route.scheduler);
-    const bool has_drain = std::ranges::any_of(servers, [](const Server* each) {
-        return each->state == ServerState::draining || each->state == ServerState::maintenance;
-    });
+    const bool has_drain =
+        std::ranges::any_of(servers, [](const Server* each) { return each->state == ServerState::draining; });
     if (!route.sticky_cookie.empty() && (has_drain || (!out.server && sum != 0)))
         out.why += ", unless the cookie " + route.sticky_cookie +
                    (has_drain ? " names one that is up or drains" : " names one");

@@ -381,10 +381,7 @@ std::vector<sd_bus_vtable> manager_commands() {
 
 std::vector<sd_bus_vtable> server_commands() {
     return {command_row<for_server<ServerAction::enable>>("Enable", "a{sv}", "options\0json\0"),
-            command_row<for_server<ServerAction::disable>>("Disable", "a{sv}", "options\0json\0"),
             command_row<for_server<ServerAction::drain>>("Drain", "a{sv}", "options\0json\0"),
-            command_row<for_server<ServerAction::undrain>>("Undrain", "a{sv}", "options\0json\0"),
-            command_row<for_server<ServerAction::maintenance>>("Maintenance", "a{sv}", "options\0json\0"),
             command_row<for_server<ServerAction::reset_weight>>("ResetWeight", "a{sv}", "options\0json\0"),
             command_row<for_server<ServerAction::weight>>("SetWeight", "ua{sv}", "weight\0options\0json\0")};
 }

@@ -124,7 +124,7 @@ void Primaries::reinstate(Time now, const engine::ServerId& server) {
     read_items(now);
 }
 
-// The choice cannot move to a successor that is drained or in maintenance. But a replica that was promoted beside a
+// The choice cannot move to a successor that is drained. But a replica that was promoted beside a
 // working primary is no successor: operators do that to try an upgrade.
 void Primaries::depose_for_unused(Time now, const engine::ServiceStatus& service,
                                   const std::set<engine::ServerId>& were_replicas) {

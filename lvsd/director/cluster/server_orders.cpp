@@ -26,19 +26,20 @@ bool is_of_weight(std::optional<ServerAction> action) {
 
 bool is_end(const ServerOrder& order) {
     const auto action = action_of(order);
-    return action == ServerAction::enable || action == ServerAction::undrain || action == ServerAction::reset_weight;
+    return action == ServerAction::enable || action == ServerAction::reset_weight;
 }
 
 Time expiry_of(Time added, const ServerOrder& order) {
     return order.expires == Duration{} || is_end(order) ? Time::max() : added + order.expires;
 }
 
-// If a slot has several orders, the highest rank wins.
+// If a slot has several orders, the highest rank wins: an override before its end, that of an admin before that of a
+// limited user, and then the lower weight or the shorter timeout.
 auto rank_of(const ServerOrder& order) {
-    constexpr std::array kActions{ServerAction::weight, ServerAction::drain, ServerAction::maintenance,
-                                  ServerAction::disable};
-    const auto* found = std::find(kActions.begin(), kActions.end(), action_of(order));
-    return std::tuple(found == kActions.end() ? -1 : found - kActions.begin(), ~order.weight, order.id);
+    const auto action = action_of(order);
+    const bool is_override = action == ServerAction::drain || action == ServerAction::weight;
+    const auto timeout = order.timeout == Duration{} ? Duration::max() : order.timeout;
+    return std::tuple(is_override, !order.is_limited, ~order.weight, -timeout, order.id);
 }
 
 bool has_key(const model::VirtualService& service, const std::string& address) {
@@ -171,6 +172,7 @@ void ServerOrders::set(Time now, const Slot& slot, const Order* order, std::uint
         const auto& value = order->value;
         const dbus::OverrideServer command{"", *action, value.weight, value.reason, value.timeout, value.expires};
         wanted = override_request(order->added, command).value_or(wanted);
+        if (wanted.admin) wanted.admin->is_limited = value.is_limited;
         added_[value.id] = order->added;
     }
     if (wanted.admin) wanted.admin->order = id;
@@ -180,7 +182,7 @@ void ServerOrders::set(Time now, const Slot& slot, const Order* order, std::uint
 }
 
 void ServerOrders::give(Time now, const dbus::OverrideServer& command, const std::vector<engine::ServerId>& servers,
-                        const std::string& user) {
+                        const dbus::Caller& caller) {
     const bool is_local = command.is_local;
     const auto known = placed();
     for (const auto& server : servers) {
@@ -193,7 +195,8 @@ void ServerOrders::give(Time now, const dbus::OverrideServer& command, const std
              std::string(to_string(command.action)), command.reason, command.weight, command.timeout, command.expires,
              replica_.name()},
             nullptr};
-        order.value.user = user;
+        order.value.user = caller.user;
+        order.value.is_limited = caller.is_limited;
         for (auto [each, end] = known.equal_range(slot); each != end; ++each) {
             order.value.replaces.push_back(each->second.value.id);
             is_local ? void(passed_over_.insert(each->second.value.id)) : replica_.overrides().erase(each->second.id);

@@ -3,7 +3,7 @@
 // The operator's commands to servers, as items of the replicated set of overrides. The engine's overrides follow from
 // them and from the configuration, so directors with the same items and the same configuration have the same overrides.
 //
-// A server has two slots: one for drain, disable and maintenance, and one for the weight. An order erases the orders that
+// A server has two slots: one for a drain, and one for the weight. An order erases the orders that
 // its director knows for the slot. If two directors give orders without hearing each other, the one that takes more
 // traffic from the server wins. So no drain is lost. A local override stays until the next order for its slot.
 //
@@ -42,8 +42,9 @@ struct ServerOrder {
     Duration timeout{}, expires{};  // they count from the time at which the item was added
     std::string director;           // where it was given
     std::vector<std::uint64_t> replaces{};
-    ServerRef former{};  // the target before its last change, for the directors that still have that configuration
-    std::string user{};  // as in dbus::Caller
+    ServerRef former{};       // the target before its last change, for the directors that still have that configuration
+    std::string user{};       // as in dbus::Caller
+    bool is_limited = false;  // the user has only the rights of `may_drain`
     cluster::UnknownFields unknown{};
 };
 
@@ -76,7 +77,7 @@ public:
     void restore(engine::OverrideMap& overrides, std::set<std::uint64_t> passed_over);
     // Carries out a command that override_request() accepts.
     void give(Time now, const dbus::OverrideServer& command, const std::vector<engine::ServerId>& servers,
-              const std::string& user);
+              const dbus::Caller& caller);
     // Call it in every step. Returns the events of the orders of other directors.
     [[nodiscard]] std::vector<events::Event> update(Time now);
     // Call these around Engine::configure(). The items then follow their servers to new names.

@@ -281,7 +281,7 @@ std::expected<OverrideRequest, Answer> override_request(Time now, const dbus::Ov
     const auto when = [now](Duration span) { return span > Duration{} ? std::optional(now + span) : std::nullopt; };
     using dbus::ServerAction;
     const auto action = command.action;
-    if (action == ServerAction::enable || action == ServerAction::undrain) return OverrideRequest{};
+    if (action == ServerAction::enable || action == ServerAction::reinstate) return OverrideRequest{};
     if (action == ServerAction::reset_weight) return OverrideRequest{.is_weight = true, .admin = {}, .weight = {}};
     if (action == ServerAction::weight) {
         const auto weight = Weight::make(command.weight);
@@ -292,11 +292,7 @@ std::expected<OverrideRequest, Answer> override_request(Time now, const dbus::Ov
                                .admin = {},
                                .weight = engine::WeightOverride{*weight, command.reason, when(command.expires)}};
     }
-    engine::AdminOverride admin{engine::Admin::disabled, command.reason, when(command.expires), {}};
-    if (action == ServerAction::drain || action == ServerAction::maintenance) {
-        admin.mode = action == ServerAction::drain ? engine::Admin::draining : engine::Admin::maintenance;
-        admin.deadline = when(command.timeout);
-    }
+    const engine::AdminOverride admin{command.reason, when(command.expires), when(command.timeout)};
     return OverrideRequest{.is_weight = false, .admin = admin, .weight = {}};
 }
 

@@ -39,7 +39,7 @@ bool file_has_server(const RunningConfig& config, const engine::ServerId& server
 
 bool brings_back(dbus::ServerAction action) {
     using enum dbus::ServerAction;
-    return action == enable || action == undrain || action == reinstate;
+    return action == enable || action == reinstate;
 }
 
 }  // namespace
@@ -186,12 +186,12 @@ void ServerCommands::give_orders(Time now, const Proposal& proposal, const std::
     if (command.action == dbus::ServerAction::reinstate) {
         for (const auto& server : servers)
             config_.primaries().reinstate(now, server);
-        return;
+        command.action = dbus::ServerAction::enable;
     }
-    config_.orders().give(now, command, servers, proposal.caller.user);
+    config_.orders().give(now, command, servers, proposal.caller);
     if (command.action != dbus::ServerAction::enable || engine_.has_server(servers.front())) return;
     command.action = dbus::ServerAction::reset_weight;
-    config_.orders().give(now, command, servers, proposal.caller.user);
+    config_.orders().give(now, command, servers, proposal.caller);
 }
 
 void ServerCommands::remove(Time now, const Proposal& proposal, const engine::ServerId& server) {
@@ -201,7 +201,7 @@ void ServerCommands::remove(Time now, const Proposal& proposal, const engine::Se
     config_.resolve_if_outdated(now);
     // The next server with this address is another one.
     for (const auto action : {dbus::ServerAction::enable, dbus::ServerAction::reset_weight})
-        if (!is_in_file) config_.orders().give(now, {.action = action}, {server}, proposal.caller.user);
+        if (!is_in_file) config_.orders().give(now, {.action = action}, {server}, proposal.caller);
 }
 
 void ServerCommands::run(Time now, const Call& call, const dbus::AddServer& command) {

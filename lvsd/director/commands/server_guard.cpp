@@ -17,7 +17,7 @@ void add_overrides(engine::OverrideMap& out, const RunningConfig& config, const 
                    bool only_losses) {
     const bool removes = change.action == kRemoveAction;
     const auto action = removes ? dbus::ServerAction::drain : model::from_word<dbus::ServerAction>(change.action);
-    if (!action || action == dbus::ServerAction::reinstate) return;
+    if (!action) return;
     const auto wanted = override_request({}, {"", *action, change.weight});
     if (!wanted) return;
     for (const auto& server : servers_named(config.engine(), change.target)) {
@@ -58,8 +58,9 @@ std::string missing_right(const engine::Engine& engine, const dbus::Caller& call
                           const dbus::OverrideServer& command) {
     if (!caller.is_limited) return {};
     const auto only_admins = fmt::format("Only root and members of the group {} may do this", dbus::kGroup);
-    const bool drains = command.action == dbus::ServerAction::drain || command.action == dbus::ServerAction::undrain;
-    if (!drains || command.force || command.is_local) return only_admins;
+    const bool drains = command.action == dbus::ServerAction::drain || command.action == dbus::ServerAction::enable;
+    const bool cuts_at_once = command.timeout > Duration{} && command.timeout < std::chrono::seconds(1);
+    if (!drains || cuts_at_once || command.force || command.is_local) return only_admins;
     for (const auto& [name, address] : servers_named(engine, command.target)) {
         const auto* service = engine.service(name);
         if (service == nullptr ||
@@ -73,9 +74,9 @@ std::string protected_override(const engine::Engine& engine, const std::string& 
     for (const auto& server : servers_named(engine, target)) {
         const auto found = engine.overrides().find(server);
         if (found == engine.overrides().end() || !found->second.admin) continue;
-        if (const auto mode = found->second.admin->mode; mode != engine::Admin::draining)
-            return fmt::format("{}/{} has the override `{}`, which only root and members of the group {} may change",
-                               server.first, to_string(server.second), to_string(mode), dbus::kGroup);
+        if (!found->second.admin->is_limited)
+            return fmt::format("an admin has drained {}/{}, and only root and members of the group {} may change that",
+                               server.first, to_string(server.second), dbus::kGroup);
     }
     return {};
 }

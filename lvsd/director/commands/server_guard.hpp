@@ -16,7 +16,7 @@ inline constexpr const char* kRemoveAction = "remove";  // in a cluster::ServerC
 // These two return why the caller may not do it; empty: it may.
 [[nodiscard]] std::string missing_right(const engine::Engine& engine, const dbus::Caller& caller,
                                         const dbus::OverrideServer& command);
-// A drain or its end would replace `disable` and `maintenance`, which a limited caller may not change.
+// A limited caller may neither end nor replace the drain of an admin.
 [[nodiscard]] std::string protected_override(const engine::Engine& engine, const std::string& target);
 
 // The plan of `change`. `pending` are changes that may take effect at the same time, so they count where they take

@@ -61,10 +61,9 @@ Event router_waiting(const vrrp::Event& event, const model::VirtualRouter* route
 
 Event event_of(const engine::ServerChanged& change) {
     const auto address = to_string(change.server);
-    auto out = make(ev::server_state, change.to == engine::ServerState::down ? Level::warning : Level::notice,
-                    Subject::server, change.service + " " + address,
-                    fmt::format("{} is {}{}", address, change.to == engine::ServerState::maintenance ? "in " : "",
-                                engine::to_string(change.to)));
+    auto out =
+        make(ev::server_state, change.to == engine::ServerState::down ? Level::warning : Level::notice, Subject::server,
+             change.service + " " + address, fmt::format("{} is {}", address, engine::to_string(change.to)));
     out.from = engine::to_string(change.from);
     out.to = engine::to_string(change.to);
     out.reason = change.reason;

@@ -260,22 +260,10 @@ state::Check check(const engine::CheckWanted& wanted, const checkers::CheckInfo*
     return out;
 }
 
-state::OverrideKind override_kind(engine::Admin value) {
-    switch (value) {
-        case engine::Admin::disabled:
-            return state::OverrideKind::disabled;
-        case engine::Admin::draining:
-            return state::OverrideKind::draining;
-        case engine::Admin::maintenance:
-            return state::OverrideKind::maintenance;
-    }
-    return state::OverrideKind::disabled;
-}
-
 std::vector<state::Override> overrides(const engine::Overrides& given, Wall wall, bool has_members) {
     std::vector<state::Override> out;
     if (const auto& admin = given.admin)
-        out.push_back({override_kind(admin->mode), 0, admin->reason, wall(admin->expires.value_or(Time{})),
+        out.push_back({state::OverrideKind::draining, 0, admin->reason, wall(admin->expires.value_or(Time{})),
                        wall(admin->deadline.value_or(Time{})), has_members && admin->order == 0});
     if (const auto& weight = given.weight)
         out.push_back({state::OverrideKind::weight,

@@ -405,36 +405,33 @@ void World::command_server(Host& host, Random random) {
     if (service.servers.empty()) return;
     const auto& server =
         service.sorry_server && random.chance(20) ? *service.sorry_server : pick(random, service.servers);
-    using enum engine::Admin;
-    constexpr std::array<std::pair<ServerAction, std::optional<engine::Admin>>, 5> kCommands{
-        {{ServerAction::drain, draining},
-         {ServerAction::maintenance, maintenance},
-         {ServerAction::disable, disabled},
-         {ServerAction::enable, {}},
-         {ServerAction::weight, {}}}};
-    const auto& [action, mode] = pick(random, kCommands);
+    constexpr std::array kActions{ServerAction::drain, ServerAction::drain, ServerAction::drain, ServerAction::enable,
+                                  ServerAction::weight};
+    const auto& action = pick(random, kActions);
+    const bool drains = action == ServerAction::drain;
     const auto name = name_of(service, server);
     dbus::OverrideServer command{service.name + "/" + name.second, action, 3};
     command.force = true;  // changes.cpp tries the guard
     if (random.chance(20)) command.timeout = 5s;
     if (random.chance(20) || command.action == ServerAction::weight) command.expires = 10s;
+    if (drains && random.chance(30)) command.timeout = 1us;  // drain --now
     // Under its host name, the server can get any of these addresses.
     for (const auto& address :
          {server.address.address, dns.contains(server.host) ? dns.at(server.host) : server.address.address}) {
         disturbed_.insert(address);
-        if (mode == disabled || command.timeout != Duration{}) cuttable_.insert(address);
+        if (command.timeout != Duration{}) cuttable_.insert(address);
     }
     say(nullptr, fmt::format("{} {}", to_string(command.action), command.target));
     if (is_replicated && random.chance(3)) command.is_local = true;
-    if (is_replicated) return order_everywhere(host, name, command, mode.has_value() && service.sorry_server != server);
+    if (is_replicated) return order_everywhere(host, name, command, drains && service.sorry_server != server);
     if (command.action != ServerAction::weight) host.overrides.erase(name);
     const auto generation = host.daemon->desired().checks.generation;
     const bool lasts = command.expires == Duration{} && host.daemon->is_idle();
-    host.daemon->command(command, [&host, name, wanted = mode, generation, lasts,
+    host.daemon->command(command, [&host, name, drains, generation, lasts,
                                    is_weight = command.action == ServerAction::weight](const dbus::Answer& answer) {
         if (!is_weight) host.overrides.erase(name);
         if (lasts && !answer.error && host.daemon->is_idle() && host.daemon->desired().checks.generation == generation)
-            host.overrides[name] = wanted;
+            host.overrides[name] = drains;
     });
 }
 

@@ -185,8 +185,8 @@ void Database::fail_over_to_unused(Random& random) {
         world_.hosts.front().daemon->command(
             dbus::OverrideServer{.target = to_string(database_at(next)), .action = action, .force = true});
     };
-    world_.say(nullptr, "the primary dies; next, in maintenance: " + to_string(database_at(next)));
-    order(dbus::ServerAction::maintenance);
+    world_.say(nullptr, "the primary dies; next, drained: " + to_string(database_at(next)));
+    order(dbus::ServerAction::drain);
     auto& former = servers_[primary_];
     former.condition = ServerCondition::gone;
     world_.wait(std::chrono::seconds(random.between(2, 6)));

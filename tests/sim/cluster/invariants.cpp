@@ -289,7 +289,7 @@ void World::check_status(Host& host) {
             if (given == host.overrides.end()) return;
             const auto& shown = *std::ranges::find(status.services[i].servers, server.address, &state::Server::address);
             const bool is_out = !shown.overrides.empty() && shown.overrides.front().kind != state::OverrideKind::weight;
-            if (is_out != given->second.has_value() || (is_out && shown.effective_weight != 0))
+            if (is_out != given->second || (is_out && shown.effective_weight != 0))
                 fail(host, fmt::format("the last command for {} does not hold", given->first.second));
         });
     for (const auto& [election, router] : host.routers)

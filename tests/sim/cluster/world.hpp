@@ -219,7 +219,7 @@ struct Host {
     [[nodiscard]] cluster::DirectorId id() const { return number + 1 + 10 * installations; }
 
     // The memory of the invariants.
-    std::map<ServerName, std::optional<engine::Admin>> overrides;  // as the operator has ordered them
+    std::map<ServerName, bool> overrides;  // whether the operator has drained the server
     std::set<ServerName> servers;
     std::map<model::Election, bool> holds;
     std::map<std::vector<ipvs::ServiceKey>, std::string> names;  // the services have had these last

@@ -223,8 +223,7 @@ TEST_F(TwoDirectors, AFormerMasterSpeaksOnlyForTheServerThatHadItsClients) {
 }
 
 TEST_F(TwoDirectors, ANewMasterLeavesAServerThatItsOverrideTakesOut) {
-    d2.engine.set_admin(now, {"db", status(d2).servers[0].address},
-                        engine::AdminOverride{engine::Admin::maintenance, "", {}, {}}, changes);
+    d2.engine.set_admin(now, {"db", status(d2).servers[0].address}, engine::AdminOverride{"", {}, {}}, changes);
     pass(100ms);
     EXPECT_EQ(choice(d2), kFirst);
     switch_over();

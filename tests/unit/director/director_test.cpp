@@ -58,14 +58,14 @@ TEST(Director, APlanShowsAnotherHostNameForTheSameAddress) {
 TEST(Director, AnOverrideStaysWithItsServerWhenServicesSwapTheirAddresses) {
     Rig rig(service("a", 80, "'10.0.0.1:80'") + service("b", 81, "'10.0.0.2:80'"));
     (void)rig.command(
-        dbus::OverrideServer{.target = "a/10.0.0.1:80", .action = dbus::ServerAction::maintenance, .force = true});
+        dbus::OverrideServer{.target = "a/10.0.0.1:80", .action = dbus::ServerAction::drain, .force = true});
     (void)rig.apply(service("a", 81, "'10.0.0.1:80'") + service("b", 80, "'10.0.0.2:80'"));
-    EXPECT_EQ(rig.director.status({}).services.at(0).servers.at(0).state, state::ServerState::maintenance);
+    EXPECT_EQ(rig.director.status({}).services.at(0).servers.at(0).state, state::ServerState::draining);
 }
 
 TEST(Director, TheOverridesOfARemovedServerAreShownUntilTheyAreEnded) {
     Rig rig(service("web", 80, "'10.0.0.1:80', '10.0.0.2:80'"));
-    (void)rig.command(dbus::OverrideServer{"web/10.0.0.2:80", dbus::ServerAction::disable});
+    (void)rig.command(dbus::OverrideServer{"web/10.0.0.2:80", dbus::ServerAction::drain});
     (void)rig.command(dbus::OverrideServer{"web/10.0.0.2:80", dbus::ServerAction::weight, 3});
     EXPECT_EQ(rig.director.status({}).daemon.alerts.at(0).summary, "server 10.0.0.2:80 of web is taken out");
     (void)rig.apply(service("web", 80, "'10.0.0.1:80'"));

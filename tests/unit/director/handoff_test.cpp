@@ -15,7 +15,7 @@ const ipvs::ServiceKey kWebKey = *ipvs::parse_service_key("TCP 192.0.2.10:80");
 Handoff full_handoff() {
     Handoff out;
     out.serial = 7;
-    out.overrides[kServer] = {engine::AdminOverride{engine::Admin::draining, "a\"\n{b", Time(20s), Time(30s)},
+    out.overrides[kServer] = {engine::AdminOverride{"a\"\n{b", Time(20s), Time(30s)},
                               engine::WeightOverride{Weight::of(7), "", std::nullopt}, "s1.example"};
     out.held = {"inside", "outside"};
     out.has_left = true;

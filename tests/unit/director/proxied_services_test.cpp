@@ -95,8 +95,9 @@ struct ProxiedRoutes : Proxied {
     void reload() { engine_.configure(now_, config_, changes_); }
     Members members(std::size_t route) { return service_config().pools.at(route).servers; }
     engine::ServerState state(std::size_t server) { return engine_.service("site")->servers.at(server).state; }
-    void take_out(const Endpoint& server, engine::Admin mode, std::optional<Time> deadline = {}) {
-        engine_.set_admin(now_, {"site", server}, engine::AdminOverride{mode, "", {}, deadline}, changes_);
+    void take_out(const Endpoint& server, std::optional<Time> deadline = {}) {
+        engine_.set_admin(now_, {"site", server}, engine::AdminOverride{"", {}, deadline}, changes_);
+        engine_.advance(now_, changes_);
     }
     // `total`: the requests that the server has ever had. None is in progress.
     void wait(int seconds, std::uint64_t total = 0) {
@@ -143,7 +144,7 @@ TEST_F(ProxiedRoutes, each_route_needs_the_quorum_or_all_its_servers) {
     EXPECT_EQ(state(3), engine::ServerState::sorry);
     EXPECT_TRUE(engine_.service("site")->has_quorum);
     EXPECT_EQ(engine_.service("site")->reason, "2 of 3 servers up, no quorum in 1 of 2 pools");
-    take_out(kSorry, engine::Admin::disabled);
+    take_out(kSorry, now_);
     EXPECT_EQ(members(0), (Members{{kSpare, 1}})) << "better than nothing";
 }
 
@@ -163,7 +164,7 @@ TEST_F(ProxiedRoutes, a_route_keeps_its_hysteresis_across_a_reload) {
 
 TEST_F(ProxiedRoutes, a_drain_has_sessions_until_its_deadline) {
     for (const auto& each : {kOne, kTwo})
-        take_out(each, engine::Admin::draining, now_ + std::chrono::seconds(300));
+        take_out(each, now_ + std::chrono::seconds(300));
     wait(299);
     EXPECT_EQ(members(0), (Members{kDraining, {kSpare, 1}}));
     EXPECT_EQ(state(0), engine::ServerState::draining);
@@ -174,7 +175,7 @@ TEST_F(ProxiedRoutes, a_drain_has_sessions_until_its_deadline) {
 }
 
 TEST_F(ProxiedRoutes, a_drain_without_a_deadline_ends_when_its_sessions_are_silent) {
-    take_out(kOne, engine::Admin::draining);
+    take_out(kOne);
     wait(50);
     wait(55, 1);
     EXPECT_EQ(members(0), (Members{kDraining, {kSpare, 1}}));
@@ -185,12 +186,12 @@ TEST_F(ProxiedRoutes, a_drain_without_a_deadline_ends_when_its_sessions_are_sile
 
 TEST_F(ProxiedRoutes, sessions_end_when_the_server_fails_or_is_disabled) {
     say(kSpare, false);
-    take_out(kOne, engine::Admin::draining);
+    take_out(kOne);
     EXPECT_EQ(members(0), (Members{kDraining, kLastResort}));
     say(kOne, false);
     EXPECT_EQ(members(0), (Members{kLastResort}));
     say(kOne, true);
-    take_out(kOne, engine::Admin::disabled);
+    take_out(kOne, now_);
     EXPECT_EQ(members(0), (Members{kLastResort}));
 }
 
@@ -225,7 +226,7 @@ TEST_F(Proxied, AreNotInTheTableOfTheKernel) {
 TEST_F(Proxied, RequestsDoNotHoldUpADrainAfterTheRoutesHaveGone) {
     say(kOne, true);
     say(kTwo, true);
-    engine_.set_admin(now_, {"site", kTwo}, engine::AdminOverride{engine::Admin::draining, "", {}, {}}, changes_);
+    engine_.set_admin(now_, {"site", kTwo}, engine::AdminOverride{"", {}, {}}, changes_);
     const auto requests = [](const std::string&, const Endpoint&) { return engine::Engine::RequestCount{5, 5}; };
     EXPECT_TRUE(engine_.on_proxy(now_, requests, changes_));
     auto config = engine_.config();

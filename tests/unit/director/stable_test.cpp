@@ -188,7 +188,7 @@ TEST(Stable, TheHandoff) {
     const auto key = ipvs::parse_service_key("TCP 192.0.2.10:80").value();
     Handoff handoff;
     handoff.serial = 1;
-    handoff.overrides[{"web", kEnd}] = {engine::AdminOverride{engine::Admin::draining, "reason", Time(2s), Time(3s), 4},
+    handoff.overrides[{"web", kEnd}] = {engine::AdminOverride{"reason", Time(2s), Time(3s), 4},
                                         engine::WeightOverride{Weight::of(5), "", std::nullopt, 6}, "host"};
     handoff.orders = cluster::encode(some_set());
     handoff.orders_taken = Time(7s);

@@ -26,8 +26,7 @@ protected:
     void says(std::size_t i, bool up, Role role = Role::unknown, bool is_assumed = false) {
         engine.on_verdict(now, status().servers.at(i).checks.front(), {up, "why", {}, is_assumed, role}, changes);
     }
-    void take_out(std::size_t i, std::optional<Admin> mode) {
-        const auto value = mode ? std::optional(AdminOverride{*mode, "", {}, {}}) : std::nullopt;
+    void take_out(std::size_t i, const std::optional<AdminOverride>& value) {
         engine.set_admin(now, {"db", of.servers.at(i).address}, value, changes);
     }
     // "10.0.0.1:80=1; up: up standby standby"
@@ -89,14 +88,14 @@ TEST_F(OneServer, StaysWithOneOfTwoPrimaries) {
 
 TEST_F(OneServer, OverridesMoveTheChoiceAtOnce) {
     start();
-    take_out(0, Admin::maintenance);
-    EXPECT_EQ(shown(), "10.0.0.2:80=1; up: maintenance up standby");
+    take_out(0, AdminOverride{});
+    EXPECT_EQ(shown(), "10.0.0.2:80=1; up: draining up standby");
     take_out(0, std::nullopt);
     EXPECT_EQ(dests(engine, kVip), "10.0.0.2:80=1");
     engine.set_weight(now, {"db", of.servers[1].address}, WeightOverride{Weight::of(0), "", {}}, changes);
     EXPECT_EQ(dests(engine, kVip), "10.0.0.1:80=1");
     says(2, false);
-    take_out(0, Admin::draining);
+    take_out(0, AdminOverride{});
     EXPECT_EQ(dests(engine, kVip), "10.0.0.1:80=0") << "the last server drains";
     says(2, true);
     EXPECT_EQ(dests(engine, kVip), "10.0.0.3:80=1");

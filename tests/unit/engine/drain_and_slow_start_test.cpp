@@ -124,7 +124,7 @@ TEST(EngineQuorum, EnablingAnIdleSorryServerCutsNoConnection) {
     of.sorry_server = server("10.0.0.99:80", 1, {});
     Story story({of});
     story.verdict("10.0.0.1:80", false);
-    story.admin("10.0.0.99:80", AdminOverride{Admin::draining, "", {}, {}});
+    story.admin("10.0.0.99:80", AdminOverride{"", {}, {}});
     story.verdict("10.0.0.1:80", true);
     story.admin("10.0.0.99:80", std::nullopt);
     EXPECT_EQ(story.table(), "10.0.0.1:80=1 10.0.0.99:80=0");
@@ -405,22 +405,22 @@ TEST(EngineWeight, AChecksAskedForShareIsApplied) {
 
 // ---- overrides --------------------------------------------------------------------------------------------
 
-TEST(EngineOverride, DisableTakesOutAtOnce) {
+TEST(EngineOverride, ADrainWithoutTimeTakesOutAtOnce) {
     Story story({web(unchecked(2))});
-    EXPECT_THAT(story.admin("10.0.0.2:80", AdminOverride{Admin::disabled, "broken disk", {}, {}}),
-                ElementsAre("web 10.0.0.2:80 up>down"));
+    story.admin("10.0.0.2:80", AdminOverride{"broken disk", {}, story.now + 1us});
+    story.wait(1us);
     EXPECT_EQ(story.table(), "10.0.0.1:80=1");
-    EXPECT_EQ(story.server("10.0.0.2:80").reason, "disabled: broken disk");
+    EXPECT_EQ(story.server("10.0.0.2:80").reason, "broken disk");
     story.admin("10.0.0.2:80", std::nullopt);
     EXPECT_EQ(story.table(), "10.0.0.1:80=1 10.0.0.2:80=1");
 }
 
 TEST(EngineOverride, DrainShowsItsProgressAndEndsOutOfTheTable) {
     Story story({web(unchecked(2))});
-    story.admin("10.0.0.2:80", AdminOverride{Admin::draining, "", {}, story.now + 30s});
+    story.admin("10.0.0.2:80", AdminOverride{"", {}, story.now + 30s});
     EXPECT_EQ(story.table(), "10.0.0.1:80=1 10.0.0.2:80=0");
     story.kernel("10.0.0.2:80", 5, 0);
-    EXPECT_EQ(story.server("10.0.0.2:80").reason, "draining, 5 connections left");
+    EXPECT_EQ(story.server("10.0.0.2:80").reason, "by an operator, 5 connections left");
     story.wait(30s);
     EXPECT_EQ(story.table(), "10.0.0.1:80=1");
     EXPECT_EQ(story.server("10.0.0.2:80").state, ServerState::drained);
@@ -428,14 +428,14 @@ TEST(EngineOverride, DrainShowsItsProgressAndEndsOutOfTheTable) {
     EXPECT_EQ(story.table(), "10.0.0.1:80=1 10.0.0.2:80=1");
 }
 
-TEST(EngineOverride, MaintenanceCountsNeitherForNorAgainst) {
+TEST(EngineOverride, ADrainCountsNeitherForNorAgainst) {
     Story story({web({server("10.0.0.1:80"), server("10.0.0.2:80")})});
     story.verdict("10.0.0.1:80", true);
     story.verdict("10.0.0.2:80", false);
     EXPECT_EQ(story.engine.service_list().front()->state, ServiceState::degraded);
-    story.admin("10.0.0.2:80", AdminOverride{Admin::maintenance, "", {}, {}});
+    story.admin("10.0.0.2:80", AdminOverride{"", {}, {}});
     EXPECT_EQ(story.engine.service_list().front()->state, ServiceState::up);
-    EXPECT_EQ(story.server("10.0.0.2:80").state, ServerState::maintenance);
+    EXPECT_EQ(story.server("10.0.0.2:80").state, ServerState::draining);
     EXPECT_THAT(story.verdict("10.0.0.2:80", true), IsEmpty());
     story.admin("10.0.0.2:80", std::nullopt);
     EXPECT_EQ(story.table(), "10.0.0.1:80=1 10.0.0.2:80=1");
@@ -443,9 +443,9 @@ TEST(EngineOverride, MaintenanceCountsNeitherForNorAgainst) {
 
 TEST(EngineOverride, ExpiresByItself) {
     Story story({web(unchecked(2))});
-    story.admin("10.0.0.2:80", AdminOverride{Admin::disabled, "", story.now + 10s, {}});
+    story.admin("10.0.0.2:80", AdminOverride{"", story.now + 10s, {}});
     story.weight("10.0.0.1:80", 7);
-    EXPECT_EQ(story.table(), "10.0.0.1:80=7");
+    EXPECT_EQ(story.table(), "10.0.0.1:80=7 10.0.0.2:80=0");
     EXPECT_EQ(story.engine.deadline(), story.now + 10s);
     story.wait(10s);
     EXPECT_EQ(story.table(), "10.0.0.1:80=7 10.0.0.2:80=1");
@@ -457,8 +457,9 @@ TEST(EngineOverride, ExpiresByItself) {
 
 TEST(EngineOverride, SurvivesReloadsAndWaitsForItsServer) {
     Story story({web(unchecked(1))});
-    story.admin("10.0.0.2:80", AdminOverride{Admin::disabled, "", {}, {}});
+    story.admin("10.0.0.2:80", AdminOverride{"", {}, story.now + 1us});
     story.reload({web(unchecked(2))});
+    story.wait(1us);
     EXPECT_EQ(story.table(), "10.0.0.1:80=1");
     story.reload({web(unchecked(3))});
     EXPECT_EQ(story.table(), "10.0.0.1:80=1 10.0.0.3:80=1");
@@ -568,7 +569,7 @@ TEST(EngineWeightZero, WithDhNoServerHasIt) {
     story.weight("10.0.0.2:80", 0);
     EXPECT_EQ(story.table(), "10.0.0.1:80=1");
     story.weight("10.0.0.2:80", {});
-    story.admin("10.0.0.1:80", AdminOverride{Admin::draining, "", {}, {}});
+    story.admin("10.0.0.1:80", AdminOverride{"", {}, {}});
     EXPECT_EQ(story.table(), "10.0.0.2:80=1");
     story.kernel("10.0.0.2:80", 5, 0);
     EXPECT_EQ(story.server("10.0.0.1:80").state, ServerState::drained);
@@ -586,7 +587,7 @@ TEST(EngineWeightZero, ADrainedServerThatFailsLeavesItsFlows) {
     const auto table = [&story] { return dests(story.engine, kVip, model::Protocol::udp); };
     story.verdict("10.0.0.1:80", true);
     story.verdict("10.0.0.2:80", true);
-    story.admin("10.0.0.1:80", AdminOverride{Admin::draining, "", {}, {}});
+    story.admin("10.0.0.1:80", AdminOverride{"", {}, {}});
     EXPECT_EQ(table(), "10.0.0.1:80=0 10.0.0.2:80=1");
     story.verdict("10.0.0.1:80", false);
     EXPECT_EQ(table(), "10.0.0.2:80=1");

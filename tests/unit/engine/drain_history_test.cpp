@@ -35,7 +35,7 @@ struct ModelServer {
 };
 
 bool takes_time(const std::optional<AdminOverride>& admin) {
-    return admin && admin->mode != Admin::disabled;
+    return admin.has_value();
 }
 
 // The service as a whole, written down from the essay of engine.hpp.
@@ -213,10 +213,7 @@ private:
                 break;
             case 3: {
                 std::optional<AdminOverride> word;
-                if (pick(3) != 0) {
-                    word = AdminOverride{static_cast<Admin>(pick(3)), "so", some_time(), std::nullopt};
-                    if (word->mode != Admin::disabled) word->deadline = some_time();
-                }
+                if (pick(3) != 0) word = AdminOverride{"so", some_time(), some_time()};
                 engine_.set_admin(now_, id, word, changes_);
                 model_.set_admin(i, word);
                 break;

@@ -347,7 +347,7 @@ TEST(Engine, ADrainedSorryServerKeepsItsConnections) {
     EXPECT_EQ(reloaded(engine, {next}), "10.0.0.99:80=1");
     Changes changes;
     const ServerId sorry{"web", next.sorry_server->address};
-    engine.set_admin(at(2s), sorry, AdminOverride{Admin::draining, "", {}, at(30s)}, changes);
+    engine.set_admin(at(2s), sorry, AdminOverride{"", {}, at(30s)}, changes);
     EXPECT_EQ(dests(engine, kVip), "10.0.0.99:80=0");
     engine.advance(at(30s), changes);
     EXPECT_EQ(dests(engine, kVip), "");
@@ -431,7 +431,7 @@ TEST(Engine, OverridesFollowARenamedService) {
     auto next = engine.config().services.at(0);
     const ServerId before{"web", next.servers.at(1).address}, after{"www", next.servers.at(1).address};
     Changes changes;
-    engine.set_admin(at(1s), before, AdminOverride{Admin::draining, "", at(30s), {}}, changes);
+    engine.set_admin(at(1s), before, AdminOverride{"", at(30s), {}}, changes);
     changes.clear();
     next.name = "www";
     engine.configure(at(2s), config_of({next}), changes);

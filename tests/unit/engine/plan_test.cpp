@@ -47,7 +47,7 @@ TEST_F(PlanTest, AServerThatComesBackWithItsOverrideIsNamed) {
     auto both = config_of({web({server("10.0.0.1:80"), server("10.0.0.2:80")})});
     start(both);
     Changes changes;
-    engine.set_admin(now, {"web", *parse_endpoint("10.0.0.2:80")}, AdminOverride{Admin::draining, "", {}, {}}, changes);
+    engine.set_admin(now, {"web", *parse_endpoint("10.0.0.2:80")}, AdminOverride{"", {}, {}}, changes);
     both.services.front().name = "www";
     EXPECT_THAT(make_plan(now, engine, both, {kernel, owned}).revived, IsEmpty()) << "it has not been away";
     start(config_of({web({server("10.0.0.1:80")})}));
