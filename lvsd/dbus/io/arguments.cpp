@@ -4,8 +4,46 @@
 #include <algorithm>
 #include <cstring>
 #include <set>
+#include <utility>
 
 namespace lvs::dbus {
+namespace {
+
+// Reads a variant with the D-Bus type `type`, whose C++ type is T. Returns nothing if the number is negative.
+template <class T>
+std::optional<std::uint64_t> read_unsigned_as(sd_bus_message* call, const char* type) {
+    T value = 0;
+    if (sd_bus_message_read(call, "v", type, &value) <= 0 || !std::in_range<std::uint64_t>(value)) return std::nullopt;
+    return static_cast<std::uint64_t>(value);
+}
+
+// Reads a variant with an integer of any type, because Python and gdbus send a plain number as `i`. Returns nothing
+// for other types and for a negative number.
+std::optional<std::uint64_t> read_unsigned(sd_bus_message* call) {
+    const char* type = nullptr;
+    if (sd_bus_message_peek_type(call, nullptr, &type) <= 0 || type == nullptr) return std::nullopt;
+
+    switch (type[0]) {
+        case 'y':
+            return read_unsigned_as<std::uint8_t>(call, type);
+        case 'n':
+            return read_unsigned_as<std::int16_t>(call, type);
+        case 'q':
+            return read_unsigned_as<std::uint16_t>(call, type);
+        case 'i':
+            return read_unsigned_as<std::int32_t>(call, type);
+        case 'u':
+            return read_unsigned_as<std::uint32_t>(call, type);
+        case 'x':
+            return read_unsigned_as<std::int64_t>(call, type);
+        case 't':
+            return read_unsigned_as<std::uint64_t>(call, type);
+        default:
+            return std::nullopt;
+    }
+}
+
+}  // namespace
 
 void Arguments::refuse(std::string why) {
     if (!error_) error_ = std::move(why);
@@ -78,13 +116,21 @@ void Arguments::read_value(const Option& option) {
             refuse(fmt::format("the option {} has a wrong type; expected {}", option.name, type));
         return value;
     };
+    const auto read_up_to = [&](std::uint64_t largest) {
+        const auto value = read_unsigned(call_);
+        if (!value || *value > largest)
+            refuse(fmt::format("the option {} must be an integer from 0 to {}", option.name, largest));
+        return value.value_or(0);
+    };
+
     if (const auto* flag = std::get_if<bool*>(&option.value)) **flag = read("b", 0) != 0;
     if (const auto* string = std::get_if<std::string*>(&option.value)) **string = bounded(read("s", ""));
-    if (const auto* count = std::get_if<std::optional<std::uint32_t>*>(&option.value)) **count = read("u", 0U);
+    if (const auto* count = std::get_if<std::optional<std::uint32_t>*>(&option.value))
+        **count = static_cast<std::uint32_t>(read_up_to(UINT32_MAX));
     if (const auto* files = std::get_if<model::DraftFiles*>(&option.value)) read_files(**files);
     if (const auto* span = std::get_if<Duration*>(&option.value)) {
         constexpr std::uint64_t kLongest = 50ULL * 365 * 86'400 * 1'000'000;  // its end must fit into a Time
-        const auto us = read("t", std::uint64_t{0});
+        const auto us = read_up_to(UINT64_MAX);
         if (us > kLongest) return refuse(fmt::format("the option {} is at most 50 years; 0 means never", option.name));
         **span = std::chrono::microseconds(us);
     }

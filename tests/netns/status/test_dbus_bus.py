@@ -114,6 +114,9 @@ def test_wrong_arguments_are_refused_with_what_was_expected(start_demo):
             "OverrideServer ssa{sv} x drain 2 local b true reason s disk": "lvsd is starting",  # the demo takes no command
             "OverrideServer ssa{sv} x drain 1 locl b true": "there is no option locl; expected one of weight, reason",
             "OverrideServer ssa{sv} x drain 1 local s true": "the option local has a wrong type; expected b",
+            **{f"OverrideServer ssa{{sv}} x weight 2 weight {kind} 2 expires_us {kind} 9": "lvsd is starting" for kind in "ynqiuxt"},
+            **{f"OverrideServer ssa{{sv}} -- x weight 1 weight {value}": "the option weight must be an integer from 0 to"
+               for value in ("n -1", "i -1", "x -1", "t 4294967298", "d 2", "s 2", "ai 1 2")},
             "OverrideServer ssa{sv} x drain 1 timeout_us t 3000000000000000": "the option timeout_us is at most 50 years",
             "OverrideServer ssa{sv} x drain 2 local b true local b false": "the option local is given twice",
             "OverrideRouter ss x " + "y" * 65537: "a text has 65537 bytes; expected at most 65536",
