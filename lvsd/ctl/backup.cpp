@@ -43,6 +43,7 @@ protected:
             out += "  " + text_of(file) + '\n';
         for (const auto& note : summary.at("notes").as_array())
             out += text_of(note) + '\n';
+        if (!context.host.empty()) out += fmt::format("The archive is on {}: {}\n", context.host, absolute(file_));
         return print(out + last_line + '\n');
     }
 

@@ -30,6 +30,7 @@ struct Context {
     bool json = false;
     bool use_pager = true;
     model::DraftFiles draft{};  // the files of Command::draft_path()
+    std::string host{};         // the value of --host, also on that host; empty: the caller is on this machine
 };
 
 class Command {

@@ -57,7 +57,7 @@ struct Frame {
     ctl::Context context;
     bool system = false;
     bool no_pager = false;
-    std::string host, ssh_person;
+    std::string ssh_person;
     std::map<std::string, CLI::App*> by_name;
     std::vector<std::unique_ptr<ctl::Command>> commands;
     ctl::Command* chosen = nullptr;
@@ -69,7 +69,8 @@ void declare_common(Frame& frame) {
     auto* socket = frame.app.add_option("--socket", frame.context.source.socket, "connect only to this private socket")
                        ->type_name("PATH");
     frame.app.add_flag("--system", frame.system, "connect only to the system bus")->excludes(socket);
-    frame.app.add_option("-H,--host", frame.host, "run the command over SSH on [USER@]HOST[:PORT]")->type_name("HOST");
+    frame.app.add_option("-H,--host", frame.context.host, "run the command over SSH on [USER@]HOST[:PORT]")
+        ->type_name("HOST");
     frame.app.add_option(ctl::kSshOption, frame.ssh_person)->group("");
     frame.app.set_version_flag("--version", "lvsctl " LVSD_VERSION);
     frame.app.add_flag("--json", frame.context.json, "print JSON for programs");
@@ -129,7 +130,7 @@ int run(Frame& frame, std::span<char*> words) {
     frame.context.use_pager = !frame.no_pager;
     const bool is_by_ssh = !frame.ssh_person.empty();
     const bool is_for_host = frame.app.count("--host") != 0 && !is_by_ssh;
-    if (is_for_host && frame.host.empty())
+    if (is_for_host && frame.context.host.empty())
         return ctl::report_failure("--host is empty; expected [USER@]HOST[:PORT]", ctl::kUsage);
     source.person = state::to_utf8(is_by_ssh ? frame.ssh_person : ctl::person_of_session());
     if (const auto path = frame.chosen->draft_path(); !path.empty()) {
@@ -137,7 +138,7 @@ int run(Frame& frame, std::span<char*> words) {
         if (!draft) return ctl::report_failure(draft.error().context);
         frame.context.draft = *std::move(draft);
     }
-    if (is_for_host) return ctl::run_over_ssh(frame.host, words.subspan(1), frame.context);
+    if (is_for_host) return ctl::run_over_ssh(frame.context.host, words.subspan(1), frame.context);
     return frame.chosen->run(frame.context);
 }
 

@@ -61,8 +61,13 @@ void BlockCommands::run(Time now, const Call& call, const dbus::BlockClient& com
     const auto danger = danger_of(*network);
     const bool is_refused = !danger.empty() && !command.force;
     const auto refusal = fmt::format("{} {}; use --force to block it anyway", client, danger);
-    if (command.is_dry_run)
-        return reply_with_plan(call.id, changes ? "block " + client : "", is_refused ? refusal : "");
+    if (command.is_dry_run) {
+        const auto end = command.expires == Duration{} ? "until lvsctl unblock" : "for " + to_string(command.expires);
+        const auto effect =
+            fmt::format("{} would reach no service {}, and its open connections would stop", client, end);
+        reply_with_plan(call.id, changes ? effect : "", is_refused ? refusal : "");
+        return;
+    }
     if (is_refused) return out_.refuse(call.id, ErrorName::guarded, refusal);
     // Also without a change: the new item outlives an unblock that another member has not sent yet.
     blocks_.add(now, {client, command.expires, command.reason, call.caller.user, replica_.name(), !danger.empty()});

@@ -135,7 +135,8 @@ def test_a_block_that_would_hit_other_clients_needs_force(director):
                          (f"{RELAY}/24", "has a proxy"), ("127.0.0.1", "has the server"), ("example.org", "is no address")):
         assert why in director.refusal("block", network)
     assert "wider than a /16" in director.refusal("block", "0.0.0.0/0", "--dry-run")
-    assert director.json("block", BAD, "--dry-run")["lines"] == [f"block {BAD}"]
+    assert director.json("block", BAD, "--dry-run")["lines"] == [
+        f"{BAD} would reach no service until lvsctl unblock, and its open connections would stop"]
     assert not director.json("clients")["blocked"]
     director.lvsctl("block", "0.0.0.0/0", "--force")
     assert director.json("unblock", "0.0.0.0/0", "--dry-run")["changes"] and "forced=" in director.log()
