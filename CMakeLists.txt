@@ -102,12 +102,12 @@ function(lvs_precompile name)
     target_link_libraries(${name} PRIVATE lvs_options ${P_LIBS})
     target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>
         "$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>") # both let ccache keep the result
-    target_precompile_headers(${name} PRIVATE ${P_HEADERS} <algorithm> <array> <chrono> <deque> <expected> <functional>
-        <map> <memory> <optional> <set> <span> <string> <system_error> <unordered_map> <variant> <vector>
-        <lvsd/model/model.hpp>)
+    target_precompile_headers(${name} PRIVATE ${P_HEADERS} <algorithm> <array> <chrono> <deque> <expected> <filesystem>
+        <functional> <map> <memory> <optional> <ranges> <set> <span> <sstream> <string> <system_error> <thread>
+        <unordered_map> <variant> <vector> <fmt/format.h> <lvsd/model/model.hpp> <tests/precompiled.hpp>)
 endfunction()
 if(LVSD_PCH)
-    lvs_precompile(lvs_pch LIBS fmt::fmt HEADERS <fmt/core.h>)
+    lvs_precompile(lvs_pch LIBS fmt::fmt)
 endif()
 
 # lvs_use_pch(TARGET...) gives targets that link lvs_base the precompiled headers.
@@ -169,16 +169,24 @@ if(BUILD_TESTING AND LVSD_TESTS)
     include(GoogleTest)
     if(LVSD_PCH)
         lvs_precompile(lvs_test_pch LIBS lvs_test_options fmt::fmt GTest::gtest_main GTest::gmock
-            HEADERS <gmock/gmock.h> <gtest/gtest.h> <fmt/core.h>)
+            HEADERS <gmock/gmock.h> <gtest/gtest.h>)
     endif()
 endif()
 
 foreach(dir lvsd vrrp checkers ipvs tests)
     add_subdirectory(${dir})
 endforeach()
-# Not lvsctl: ncurses wants other macros for the C library.
-lvs_use_pch(lvsd lvsd-checker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link vrrp_node ipvs_keeper dbus_demo
-    check-bench engine_bench lvsd-acme lvsd-witness witness_client lvsd-dbchecker lvsd-metrics)
+lvs_use_pch(lvsctl lvsd-checker lvsd-resolver lvsd-proxy vrrp_node engine_bench lvsd-acme lvsd-witness lvsd-dbchecker)
+if(LVSD_PCH)
+    # The targets that include Asio get it precompiled, too. That saves each of them another three seconds.
+    find_package(Boost 1.81 CONFIG REQUIRED)
+    lvs_precompile(lvs_asio_pch LIBS fmt::fmt Boost::headers HEADERS <lvsd/runtime/asio.hpp>)
+    foreach(name lvsd lvsd-backup lvsd-link lvsd-metrics lvsd-runner lvs_checkers_client lvs_cluster_io lvs_dbus
+            lvs_director_io lvs_firewall_io lvs_ipvs_io lvs_metrics_io lvs_peers_io lvs_proxy_client lvs_runner_client
+            lvs_runtime lvs_warden lvs_witness_client check-bench dbus_demo ipvs_keeper witness_client)
+        target_precompile_headers(${name} REUSE_FROM lvs_asio_pch)
+    endforeach()
+endif()
 if(LVSD_SANITIZE)
     # No test runs these under the sanitizers. They are built when they are named.
     set_target_properties(lvsd lvsctl lvsd-proxy lvsd-link lvsd-acme lvsd-witness lvsd-import lab-load

@@ -3,6 +3,8 @@ find_package(CLI11 REQUIRED)
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 pkg_check_modules(NCURSES REQUIRED IMPORTED_TARGET ncursesw)
+# ncurses asks for macros that _GNU_SOURCE implies in C++. With them, lvsctl could not use the precompiled headers.
+set_property(TARGET PkgConfig::NCURSES PROPERTY INTERFACE_COMPILE_OPTIONS "")
 
 lvs_library(lvs_ctl bus.cpp fetch.cpp terminal.cpp table.cpp cells.cpp status.cpp lists.cpp certificates.cpp watch_line.cpp doctor/doctor.cpp
     trace/trace.cpp trace/trace_url.cpp trace/packets.cpp trace/capture.cpp top/top.cpp top/panels.cpp effects.cpp
