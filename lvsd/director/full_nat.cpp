@@ -22,10 +22,8 @@ void with_each_server(auto& service, Do act) {
 }
 
 bool may_use_full_nat(const model::VirtualService& service) {
-    if (service.runs_on(
-            model::Planes::layer7))  // `late_binding = "on"` promises that the servers see the client's address
-        return model::may_bind_late(service) &&
-               (service.forward == Forward::fullnat || service.late_binding == model::LateBindingMode::automatic);
+    if (service.runs_on(model::Planes::layer7))
+        return model::may_bind_late(service) && service.forward == Forward::fullnat;
     if (service.runs_on(model::Planes::tcp)) return false;
     bool out = false;
     with_each_server(service, [&out](const auto& server) { out |= server.forward == Forward::fullnat; });
@@ -60,9 +58,7 @@ std::optional<IpAddress> choose_source(const model::VirtualService& service, con
     };
     const auto best = std::ranges::max_element(moving, {}, rank);
     if (best != moving.end() && rank(*best).first != 0) return best->address;
-    // A late binding that nobody has asked for must work wherever lvsd-proxy works.
-    const bool is_asked = service.runs_on(model::Planes::layer4) || service.forward == Forward::fullnat;
-    if (best != moving.end() && is_own(*best) && is_asked && (path == nullptr || path->gateway)) return best->address;
+    if (best != moving.end() && is_own(*best) && (path == nullptr || path->gateway)) return best->address;
     return path != nullptr ? std::optional(path->source) : std::nullopt;
 }
 
@@ -70,11 +66,9 @@ class Resolver {
 public:
     Resolver(model::Config& config, const FullNatFacts& facts) : config_(config), facts_(facts), moving_(config) {}
 
-    void resolve(model::VirtualService& service, std::span<const Prefix> own) {
+    void resolve(model::VirtualService& service) {
         const bool is_late = service.runs_on(model::Planes::layer7);
-        if (is_late && (facts_.module != Module::ours ||
-                        (service.forward != Forward::fullnat && model::is_likely_gateway(config_, service, own))))
-            return;
+        if (is_late && facts_.module != Module::ours) return;
         const auto moving = moving_.of(service);
         const auto candidates = facts_.is_stock() ? std::vector<model::VirtualAddress>() : moving;
         std::set<IpAddress> used;
@@ -84,7 +78,6 @@ public:
             const auto sources = resolve_server(service, server, candidates);
             used.insert(sources.begin(), sources.end());
         });
-        if (is_late) service.forward = Forward::fullnat;
         if (facts_.is_stock()) add_rule_for_any_server(service);
         service.shares_sources = shares_sources(service);
         describe(service, used, moving);
@@ -248,12 +241,12 @@ std::set<IpAddress> full_nat_servers(const model::Config& config) {
     return out;
 }
 
-FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts, std::span<const Prefix> own) {
+FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts) {
     Resolver resolver(config, facts);
     for (auto& service : config.services) {
         if (facts.is_stock()) service.plane = with_stock_module(service.plane);
         resolver.resolve_fallback(service);
-        if (may_use_full_nat(service)) resolver.resolve(service, own);
+        if (may_use_full_nat(service)) resolver.resolve(service);
         resolver.resolve_idle_timeout(service);
     }
     return resolver.finish();

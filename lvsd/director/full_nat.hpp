@@ -23,7 +23,6 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <span>
 
 #include "ipvs/source_nat.hpp"
 #include "lvsd/model/model.hpp"
@@ -59,8 +58,7 @@ struct FullNat {
 [[nodiscard]] bool depends_on_module(const model::VirtualService& service);
 // The servers whose paths resolve_full_nat() needs. A host name without an address appears as 0.0.0.0 or ::.
 [[nodiscard]] std::set<IpAddress> full_nat_servers(const model::Config& config);
-// Changes `config`, which has addresses in place of host names, into what this machine can do. A service with late
-// binding gets full NAT if this director is not the gateway of its servers; `own` is for model::is_likely_gateway().
-FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts, std::span<const Prefix> own);
+// Changes `config`, which has addresses in place of host names, into what this machine can do.
+FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts);
 
 }  // namespace lvs::director

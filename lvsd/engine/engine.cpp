@@ -93,12 +93,6 @@ void Engine::on_late_binding(Time now, Family family, LateBindingSupport support
     if (std::exchange(impl_->late_support[family], support) != support) impl_->update_late_binding(now, out);
 }
 
-void Engine::on_own_addresses(Time now, std::vector<Prefix> addresses, Changes& out) {
-    if (addresses == impl_->own_addresses) return;
-    impl_->own_addresses = std::move(addresses);
-    impl_->update_late_binding(now, out);
-}
-
 void Engine::Impl::update_late_binding(Time now, Changes& out) {
     ++generation;
     for (auto& service : services) {

@@ -295,9 +295,8 @@ struct ServerStatus {
 // The key of the server in the IPVS service `key`.
 [[nodiscard]] ipvs::DestKey dest_key(const ipvs::ServiceKey& key, const ServerStatus& server);
 enum class Late : std::uint8_t { no, open, closed };  // closed: lvsd-proxy gets all new connections
-// The kernel's support for late binding. none: no support. keeps: it only keeps bound connections. when_asked: it binds
-// for services with `late_binding = "on"`. all: it binds for every service that allows it.
-enum class LateBindingSupport : std::uint8_t { none, existing_only, when_asked, all };
+// The kernel's support for late binding. With `existing_only` it keeps the bound connections, but binds no new ones.
+enum class LateBindingSupport : std::uint8_t { none, existing_only, all };
 struct PoolStatus {
     bool has_quorum = false;
     std::uint8_t last_tier = 0;  // it needs the tiers up to this one
@@ -424,8 +423,6 @@ public:
     // A virtual router became master of a family, or ceased to be.
     void on_role(Time now, std::string_view router, Family family, bool is_master, Changes& out);
     void on_late_binding(Time now, Family family, LateBindingSupport support, Changes& out);
-    // The addresses of this host with their networks, for model::is_likely_gateway().
-    void on_own_addresses(Time now, std::vector<Prefix> addresses, Changes& out);
     // Makes `server` the choice of this service, whatever its health. Absent, or no server of it: the engine chooses.
     // `is_backup`: the clients are on another director, so a failure of `server` here does not make the service down.
     void follow(Time now, std::string_view service, std::optional<Endpoint> server, bool is_backup, Changes& out);

@@ -298,7 +298,6 @@ struct EngineState {
     std::set<Service*, BySerial> draining;
     std::map<std::pair<std::string, Family>, bool> roles;
     std::map<Family, LateBindingSupport> late_support;
-    std::vector<Prefix> own_addresses;
 };
 
 struct Engine::Impl : EngineState {

@@ -68,13 +68,11 @@ Late Engine::Impl::late_of(const model::VirtualService& of, Late before) const {
     if (of.runs_on(model::Planes::layer4) || support == late_support.end() ||
         support->second == LateBindingSupport::none)
         return Late::no;
-    const bool is_asked = of.late_binding == model::LateBindingMode::on;
-    const auto needed = is_asked ? LateBindingSupport::when_asked : LateBindingSupport::all;
-    const bool gets_answers =
-        of.forward == model::Forward::fullnat
-            ? std::ranges::none_of(of.servers, [](const auto& each) { return each.sources.empty(); })
-            : is_asked || model::is_likely_gateway(config, of, own_addresses);
-    if (support->second >= needed && model::may_bind_late(of) && gets_answers) return Late::open;
+    const auto lacks_source = [](const model::RealServer& server) {
+        return server.forward == model::Forward::fullnat && server.sources.empty();
+    };
+    const bool gets_answers = std::ranges::none_of(of.servers, lacks_source);
+    if (support->second == LateBindingSupport::all && model::may_bind_late(of) && gets_answers) return Late::open;
     const auto left = seen.find(service_keys(of).front());  // the entry that the previous lvsd left
     const bool was_late =
         before != Late::no || (left != seen.end() && (left->second.settings.flags & ipvs::kLate) != 0);

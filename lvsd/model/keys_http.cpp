@@ -69,17 +69,15 @@ constexpr std::array kProxy{
                 .doc = "Only with `client_ca`. With `optional`, a client may send no certificate, but still no invalid "
                        "one. A route can then have `require_client_certificate`.",
                 .example = R"("optional")"}))),
-    KeyRow(
-        only_on(Planes::layer7).hint("it also needs clients that speak first, unlike those of SMTP or MySQL"),
-        Audience::everybody, Impact::visible,
-        brief(member<&VirtualService::late_binding>(
-            {.key = "late_binding",
-             .doc = "Only with `routes`. With `on`, the first request or the TLS server name chooses the server for "
-                    "the whole connection, and lvsd's IPVS module forwards the rest. The servers need the director as "
-                    "their gateway, or `forward = \"fullnat\"`. With `off`, or without the module, lvsd-proxy serves "
-                    "every connection. With `auto`, lvsd uses late binding only if the routes have `sni` and the "
-                    "module is loaded, and takes full NAT unless the director seems to be the gateway of the servers.",
-             .example = R"("on")"}))),
+    KeyRow(only_on(Planes::layer7).hint("it also needs clients that speak first, unlike those of SMTP or MySQL"),
+           Audience::everybody, Impact::visible,
+           brief(member<&VirtualService::late_binding>(
+               {.key = "late_binding",
+                .doc = "Only with `routes`. With `on`, the first request or the TLS server name chooses the server for "
+                       "the whole connection, and lvsd's IPVS module forwards the rest. It uses full NAT, unless "
+                       "`forward` is "
+                       "\"nat\". With `off`, or without the module, lvsd-proxy serves every connection.",
+                .example = R"("on")"}))),
     KeyRow(
         only_on(Planes::proxy), Audience::everybody, Impact::visible,
         of_proxy<&ProxySettings::access_log>({.key = "access_log",

@@ -25,8 +25,7 @@ std::string_view blocker_in(const VirtualService& service, const Rules& rules) {
 }  // namespace
 
 bool decides_once(const VirtualService& service) {
-    if (service.late_binding == LateBindingMode::off) return false;
-    return service.runs_on(service.late_binding == LateBindingMode::on ? Planes::layer7 : Planes::tls);
+    return service.late_binding == LateBindingMode::on && service.runs_on(Planes::layer7);
 }
 
 std::string late_binding_blocker(const VirtualService& service) {
@@ -55,20 +54,6 @@ std::string late_binding_blocker(const VirtualService& service) {
 
 bool may_bind_late(const VirtualService& service) {
     return decides_once(service) && late_binding_blocker(service).empty();
-}
-
-bool is_likely_gateway(const Config& config, const VirtualService& service, std::span<const Prefix> own) {
-    const auto is_gateway = [&service](const Prefix& network) {
-        return !contains(network, std::get<Endpoint>(service.match).address) &&
-               std::ranges::any_of(service.servers, [&network](const RealServer& server) {
-                   return contains(network, server.address.address);
-               });
-    };
-    const auto has_gateway = [&](const VirtualRouter& router) {
-        return std::ranges::any_of(router.addresses, is_gateway);
-    };
-    const bool is_in_cluster = !config.routers.empty() || service.announce != Announce::never;
-    return is_in_cluster ? std::ranges::any_of(config.routers, has_gateway) : std::ranges::any_of(own, is_gateway);
 }
 
 }  // namespace lvs::model

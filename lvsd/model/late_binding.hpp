@@ -4,7 +4,6 @@
 // forwards the rest of the connection with NAT or full NAT. These functions say which services with routes allow that.
 #pragma once
 
-#include <span>
 #include <string>
 
 #include "lvsd/model/model.hpp"
@@ -16,9 +15,6 @@ namespace lvs::model {
 // The setting that keeps every connection in lvsd-proxy, such as "`proxy_protocol`". Empty: there is none.
 [[nodiscard]] std::string late_binding_blocker(const VirtualService& service);
 [[nodiscard]] bool may_bind_late(const VirtualService& service);
-// Whether this director looks like the gateway of the service's servers: it has an address in a network that contains a
-// server, but not the service's address. In a cluster only virtual addresses count; otherwise `own`, those of the host.
-[[nodiscard]] bool is_likely_gateway(const Config& config, const VirtualService& service, std::span<const Prefix> own);
 
 // A service with routes makes lvsd load the IPVS module only if this is true.
 [[nodiscard]] inline bool asks_for_late_binding(const Config& config) {

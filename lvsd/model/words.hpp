@@ -121,9 +121,8 @@ constexpr auto& words(Select) {
 }
 
 // Whether lvsd-proxy chooses the server once per connection (late_binding.hpp) or serves the whole connection.
-enum class LateBindingMode : std::uint8_t { automatic, on, off };
-inline constexpr std::array kLateBindingModes{Word{LateBindingMode::automatic, "auto"}, Word{LateBindingMode::on, "on"},
-                                              Word{LateBindingMode::off, "off"}};
+enum class LateBindingMode : std::uint8_t { on, off };
+inline constexpr std::array kLateBindingModes{Word{LateBindingMode::on, "on"}, Word{LateBindingMode::off, "off"}};
 constexpr auto& words(LateBindingMode) {
     return kLateBindingModes;
 }

@@ -567,7 +567,6 @@ enum class LateBindingBlocker : std::uint8_t {
     old_module,
     early_demux,
     forwarding_off,
-    conntrack,
     no_return_path
 };
 inline constexpr std::array kLateBindingBlockers{Word{LateBindingBlocker::none, "none"},
@@ -576,7 +575,6 @@ inline constexpr std::array kLateBindingBlockers{Word{LateBindingBlocker::none, 
                                                  Word{LateBindingBlocker::old_module, "old-module"},
                                                  Word{LateBindingBlocker::early_demux, "early-demux"},
                                                  Word{LateBindingBlocker::forwarding_off, "forwarding-off"},
-                                                 Word{LateBindingBlocker::conntrack, "conntrack"},
                                                  Word{LateBindingBlocker::no_return_path, "no-return-path"}};
 constexpr auto& words(LateBindingBlocker) {
     return kLateBindingBlockers;

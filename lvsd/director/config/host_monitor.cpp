@@ -15,10 +15,9 @@ void HostMonitor::begin_probe(const model::Config& config) {
 void HostMonitor::on_facts(Time now, HostFacts next) {
     if (is_probing()) probe_ = Probe::answered;
     if (next == facts()) return;
-    network_.set({next.full_nat, next.late.own_addresses});
+    network_.set(next.full_nat);
     facts_.replace(std::move(next));
     if (out_.desired().is_ending()) return;
-    engine_.on_own_addresses(now, facts().late.own_addresses, out_.changes());
     for (const auto family : {Family::ipv4, Family::ipv6})
         engine_.on_late_binding(now, family, facts().late.support(family), out_.changes());
 }

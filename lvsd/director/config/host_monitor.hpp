@@ -31,7 +31,7 @@ private:
     engine::Engine& engine_;
     Output& out_;
     Versioned<HostFacts> facts_;
-    Versioned<std::pair<FullNatFacts, std::vector<Prefix>>> network_;
+    Versioned<FullNatFacts> network_;
     Probe probe_ = Probe::none;
 };
 

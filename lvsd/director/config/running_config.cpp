@@ -75,7 +75,7 @@ std::optional<model::Config> RunningConfig::preview(Time now, const model::Confi
     auto former = former_addresses_;
     former.add_to(out, addresses, now, engine_, true);
     out = with_addresses(std::move(out), addresses);
-    (void)resolve_full_nat(out, host_.facts().full_nat, host_.facts().late.own_addresses);
+    (void)resolve_full_nat(out, host_.facts().full_nat);
     return out;
 }
 
@@ -84,7 +84,7 @@ void RunningConfig::resolve(Time now, model::Config config, bool is_reload) {
     next.additions = add_servers(config, added_);
     former_addresses_.add_to(config, names_.known(), now, engine_, is_reload);
     config = with_addresses(std::move(config), names_.known(), &next.name_conflicts);
-    next.full_nat = resolve_full_nat(config, host_.facts().full_nat, host_.facts().late.own_addresses);
+    next.full_nat = resolve_full_nat(config, host_.facts().full_nat);
     cluster_.set_shares_ports(std::ranges::any_of(config.services, &model::VirtualService::shares_sources));
     if (!engine_.overrides().empty())
         orders_.before_configure(reloads() == 0 ? handoff_->services : engine_.known_services());

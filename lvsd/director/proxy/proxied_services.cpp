@@ -410,7 +410,7 @@ engine::LateBindingSupport LateBinding::support(Family family) const {
     using enum engine::LateBindingSupport;
     if (!is_known) return none;
     if (!is_forwarding.at(family == Family::ipv4 ? 0 : 1) || has_early_demux) return existing_only;
-    return is_tracked ? when_asked : all;
+    return all;
 }
 
 std::optional<state::LateBindingStatus> LateBinding::shown(const engine::ServiceStatus& status) const {
@@ -428,9 +428,7 @@ std::optional<state::LateBindingStatus> LateBinding::shown(const engine::Service
     if (has_early_demux) return unused(Blocker::early_demux, "lvsd cannot set net.ipv4.tcp_early_demux to 0");
     if (support(config.family) == engine::LateBindingSupport::existing_only)
         return unused(Blocker::forwarding_off, "the director does not forward packets");
-    if (is_tracked) return unused(Blocker::conntrack, "a firewall tracks connections; see the guide late-binding.md");
-    return unused(Blocker::no_return_path,
-                  "the director is not the gateway of the servers, and full NAT has no route or is not in the module");
+    return unused(Blocker::no_return_path, "full NAT has no route to a server, or is not in the module");
 }
 
 }  // namespace lvs::director

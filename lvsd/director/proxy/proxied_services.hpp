@@ -32,9 +32,7 @@ struct LateBinding {
     std::uint16_t extension = 0;          // the netlink family of our module
     bool is_known = false;                // the module supports late binding
     std::array<bool, 2> is_forwarding{};  // IPv4 and IPv6
-    bool is_tracked = false;              // connection tracking has had an entry
     bool has_early_demux = false;         // net.ipv4.tcp_early_demux must be 0, and lvsd cannot set it
-    std::vector<Prefix> own_addresses;    // read only for a director without virtual routers
 
     [[nodiscard]] engine::LateBindingSupport support(Family family) const;
     [[nodiscard]] std::optional<state::LateBindingStatus> shown(const engine::ServiceStatus& status) const;

@@ -168,7 +168,6 @@ private:
     }
 
     void make_passed(std::vector<Outcome>& outcomes) {
-        out_.late_binding = model::LateBindingMode::off;  // the servers go on seeing the director's address
         out_.scheduler = model::Pool().scheduler;
         for (auto& [set, route, backend, only_counts] : outcomes) {
             if (!route.match.passes_tls()) route.match.snis = {"*"};

@@ -118,13 +118,6 @@ std::vector<std::pair<Prefix, std::string>> read_addresses() {
     return out;
 }
 
-std::vector<Prefix> read_own_addresses() {
-    std::vector<Prefix> out;
-    for (const auto& [own, name] : read_addresses())
-        if (name != "lo") out.push_back(own);
-    return out;
-}
-
 bool is_uplink(const std::string& interface) {
     const auto is_elsewhere = [&interface](const auto& each) {
         return each.second != interface && each.second != "lo" && !each.first.address.is_link_local();

@@ -13,8 +13,6 @@ namespace lvs::preflight {
 
 // Each address of this machine, and its interface.
 [[nodiscard]] std::vector<std::pair<Prefix, std::string>> read_addresses();
-// The addresses of this host with the lengths of their networks, without those of the loopback device.
-[[nodiscard]] std::vector<Prefix> read_own_addresses();
 
 // Whether the interface has an IPv4 default route, or is the only one with addresses.
 [[nodiscard]] bool is_uplink(const std::string& interface);

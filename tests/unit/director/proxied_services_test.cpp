@@ -248,7 +248,7 @@ TEST_F(Proxied, late_binding_puts_the_service_into_the_kernel_and_no_reload_take
     say(kTwo, true);
     reload(model::LateBindingMode::on);
     EXPECT_FALSE(engine_.desired().contains(key) || service_config().binds_late) << "the kernel cannot";
-    engine_.on_late_binding(now_, Family::ipv4, engine::LateBindingSupport::when_asked, changes_);
+    engine_.on_late_binding(now_, Family::ipv4, engine::LateBindingSupport::all, changes_);
     EXPECT_TRUE(service_config().binds_late && engine_.binds_late());
     EXPECT_EQ(engine_.desired().at(key).settings.flags, ipvs::kLate);
     EXPECT_EQ(engine_.desired().at(key).settings.scheduler, "none");
@@ -301,8 +301,9 @@ struct ProxiedLate : Proxied {
         engine::set_routes(config_.services[0], {route("", {kOne, kTwo})});
         config_.services[0].routes[0].match.snis = {"a.org"};
         config_.services[0].plane = model::TlsPlane{};
+        config_.services[0].late_binding = model::LateBindingMode::on;
+        config_.services[0].forward = model::Forward::nat;
         engine_.on_late_binding(now_, Family::ipv4, engine::LateBindingSupport::all, changes_);
-        engine_.on_own_addresses(now_, {Prefix{kSorry.address, 24}}, changes_);
     }
     proxy::Service reloaded() {
         engine_.configure(now_, config_, changes_);
@@ -317,27 +318,10 @@ TEST_F(ProxiedLate, the_proxy_connects_from_the_address_of_the_client) {
     EXPECT_FALSE(reloaded().settings.transparent);
 }
 
-TEST_F(ProxiedLate, a_single_director_uses_it_by_default_only_with_a_network_for_the_servers) {
-    EXPECT_TRUE(reloaded().binds_late);
-    const auto vip = parse_endpoint(engine::kVip)->address;
-    engine_.on_own_addresses(now_, {Prefix{vip, 0}}, changes_);
-    EXPECT_FALSE(service_config().binds_late) << "the servers are in the network of the clients";
-    engine_.on_own_addresses(now_, {Prefix{vip, 24}}, changes_);
-    EXPECT_FALSE(service_config().binds_late) << "the servers are behind a router";
-    engine_.on_own_addresses(now_, {Prefix{vip, 24}, Prefix{kSorry.address, 24}}, changes_);
-    EXPECT_TRUE(service_config().binds_late);
-}
+TEST_F(ProxiedLate, it_is_used_only_if_the_file_asks_for_it) {
+    config_.services[0].late_binding = model::VirtualService().late_binding;
+    EXPECT_FALSE(reloaded().binds_late || engine_.binds_late());
 
-TEST_F(ProxiedLate, a_cluster_uses_it_by_default_only_with_a_gateway_address) {
-    EXPECT_TRUE(reloaded().binds_late) << "a single director";
-    auto& addresses = config_.routers.emplace_back().addresses;
-    addresses.emplace_back(Prefix{parse_endpoint(engine::kVip)->address, 0});
-    EXPECT_FALSE(reloaded().binds_late) << "the servers are in the network of the virtual address";
-    addresses.emplace_back(Prefix{kSorry.address, 24});
-    EXPECT_TRUE(reloaded().binds_late);
-    config_.routers.clear();
-    config_.services[0].announce = model::Announce::any;
-    EXPECT_FALSE(reloaded().binds_late);
     config_.services[0].late_binding = model::LateBindingMode::on;
     EXPECT_TRUE(reloaded().binds_late);
 }

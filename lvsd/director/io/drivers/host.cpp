@@ -26,13 +26,9 @@ bool detect_late_binding(LateBinding& late, const model::Config& config, bool ha
     if (is_new) late.is_known = found != 0 && ipvs::join_late_binding(found);
     if (!late.is_known) return false;
     late.is_forwarding = {forwards(Family::ipv4), forwards(Family::ipv6)};
-    late.is_tracked =
-        late.is_tracked || read_file("/proc/sys/net/netfilter/nf_conntrack_count").value_or("0\n") != "0\n";
     const bool may_be_used =
         (late.is_forwarding[0] || late.is_forwarding[1]) && std::ranges::any_of(config.services, model::may_bind_late);
     late.has_early_demux = may_be_used && !sysctls.turn_off_early_demux();
-    late.own_addresses =
-        may_be_used && config.routers.empty() ? preflight::read_own_addresses() : std::vector<Prefix>();
     return is_new;
 }
 
