@@ -10,16 +10,17 @@ namespace {
 
 Error explain_missing() {
     return {std::make_error_code(std::errc::protocol_not_supported),
-            "the kernel has no IPVS: run `modprobe ip_vs`; if there is no such module, install one "
-            "built for "
-            "this kernel (in a container: load it on the host)"};
+            "the kernel has no IPVS: run `modprobe ip_vs`; if there is no such module, install one built for "
+            "this kernel (in a container: load it on the host), or serve TCP with `forward = \"proxy\"`"};
 }
 
 }  // namespace
 
 Error explain(const Error& error) {
     if (error.code == std::errc::operation_not_permitted)
-        return {error.code, "ipvs: the table needs CAP_NET_ADMIN, and that outside of any user namespace"};
+        return {error.code,
+                "ipvs: the table needs CAP_NET_ADMIN, and that outside of any user namespace; `forward = \"proxy\"` "
+                "serves TCP without it"};
     return {error.code, "ipvs: " + error.context};
 }
 

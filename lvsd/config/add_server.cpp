@@ -150,7 +150,8 @@ Result<void> add_server(VirtualService& service, const Endpoint& address, std::o
     if (!pools->empty() && address.port == 0)
         return refuse_server("a server of a route cannot have port 0, expected a port from 1 to 65535");
     if (auto valid = validate_added(service, server, kinds); !valid) return valid;
-    if (address.address.family() != service.family && !service.runs_on(kind_of(resolve_plane(service, true))))
+    if (address.address.family() != service.family &&
+        !service.runs_on(kind_of(resolve_plane(service, {.has_other_family = true}))))
         return refuse_server(
             fmt::format("a server of another IP version moves {} from IPVS to lvsd-proxy, which cuts its connections; "
                         "add it in the file",

@@ -55,12 +55,17 @@ private:
 
     static DataPlane plane_of(const ServiceDraft& draft) {
         if (draft.fields.given("routes") && draft.routes.empty()) return HttpPlane{};  // they could not be read
-        const auto is_other = [&draft](const ServerDraft& each) {
-            return each.address_known && each.server.address.address.family() != draft.service.family;
+
+        model::ServerTraits traits;
+        const auto add = [&](const ServerDraft& each) {
+            traits.has_other_family |=
+                each.address_known && each.server.address.address.family() != draft.service.family;
+            traits.has_other_method |= each.server.forward != forward_of(draft.service);
         };
-        const bool has_other =
-            std::ranges::any_of(draft.servers, is_other) || (draft.sorry_server && is_other(*draft.sorry_server));
-        return resolve_plane(draft.service, has_other);
+        std::ranges::for_each(draft.servers, add);
+        if (draft.sorry_server) add(*draft.sorry_server);
+        add(draft.added_servers);
+        return resolve_plane(draft.service, traits);
     }
 
     void read_match(ServiceDraft& out) {
@@ -414,7 +419,7 @@ void build_named(const Entry& section, std::vector<T>& out, Report& report, Buil
 
 RealServer inherited_from(const VirtualService& service) {
     RealServer out;
-    out.forward = service.forward;
+    out.forward = forward_of(service);
     out.require = service.require;
     out.resolve = service.resolve;
     out.name_servers = service.name_servers;

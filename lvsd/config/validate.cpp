@@ -406,7 +406,8 @@ void check_metrics_port(const Draft& draft, Report& report) {
     const auto* metrics = std::get_if<Endpoint>(&draft.config.metrics.listen);
     if (metrics == nullptr) return;
     for (const auto& each : draft.services) {
-        if (kind_of(with_stock_module(each.service.plane)) == Planes::ipvs) continue;
+        const auto& plane = each.service.plane;
+        if (kind_of(with_stock_module(plane)) == Planes::ipvs && !is_ipvs_optional(plane)) continue;
         for (const auto& address : addresses_of(each.service))
             if (model::overlap(address, *metrics))
                 report.add(each.fields.place_of(each.fields.given("address") ? "address" : "addresses"),

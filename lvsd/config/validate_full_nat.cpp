@@ -38,13 +38,11 @@ void check_source_addresses(const ServiceDraft& draft, const model::MovingAddres
 void check_full_nat(const ServiceDraft& draft, Report& report) {
     const auto& service = draft.service;
     const auto& fields = draft.fields;
-    const bool is_whole = service.forward == Forward::fullnat;
+    const bool is_whole = forward_of(service) == Forward::fullnat;
     const bool has_header =
         is_whole && service.runs_on(Planes::layer4) && service.proxy.proxy_protocol != model::ProxyProtocol::off;
     // Where IPVS cannot serve the service, lvsd-proxy must be able to.
-    const auto addresses = addresses_of(service);
-    const bool suits_proxy = service.protocol == Protocol::tcp && !addresses.empty() &&
-                             std::ranges::count(addresses, 0, &Endpoint::port) == 0;
+    const bool suits_proxy = model::suits_proxy(service);
     if (has_header && draft.match_known && !suits_proxy)
         report.add(fields.place_of("proxy_protocol"),
                    "`proxy_protocol` needs TCP and an `address` with a port; change the service, or remove it");
@@ -71,7 +69,8 @@ void check_full_nat(const ServiceDraft& draft, Report& report) {
     std::ranges::for_each(draft.servers, check);
     if (draft.sorry_server) check(*draft.sorry_server);
     if (is_used && service.protocol == Protocol::sctp)
-        report.add(fields.place_of("protocol"), "full NAT works with TCP and UDP only; choose another `forward`");
+        report.add(fields.place_of("protocol"),
+                   "full NAT works with TCP and UDP only; set `forward` to \"nat\", \"dr\" or \"tun\"");
     if (is_used && !is_whole && fields.given("helper"))
         report.add(fields.place_of("helper"), "`helper` does not work with full NAT; remove `forward` of the servers");
     if (!is_used && fields.given("source_addresses") && !fields.is_wrong("forward"))

@@ -84,8 +84,9 @@ public:
     PlaneRules(const ServiceDraft& draft, const DataPlane& plane, Report& report)
         : draft_(draft), report_(report), here_(std::visit(PlanePhrase{}, plane)) {}
 
-    void operator()(const IpvsPlane& /*plane*/) {
+    void operator()(const IpvsPlane& plane) {
         check_tunnels();
+        if (plane.is_optional) check_tcp_servers();
         if (draft_.service.proxy.idle_timeout.value_or(Duration{}) % std::chrono::seconds(1) != Duration{})
             report_.add(draft_.fields.place_of("idle_timeout"),
                         "`idle_timeout` needs whole seconds in a service without `routes`; round it");
@@ -103,9 +104,7 @@ public:
             report_.add(fields.place_of("idle_timeout"),
                         fmt::format("`idle_timeout` means `stream_timeout` {}; remove one of them", here_));
         check_settings();
-        for (const auto& server : draft_.servers)
-            check_tcp_server(server);
-        if (draft_.sorry_server) check_tcp_server(*draft_.sorry_server);
+        check_tcp_servers();
     }
 
     void operator()(const TlsPlane& /*plane*/) { check_routes(); }
@@ -202,9 +201,15 @@ private:
         }
     }
 
+    void check_tcp_servers() {
+        for (const auto& server : draft_.servers)
+            check_tcp_server(server);
+        if (draft_.sorry_server) check_tcp_server(*draft_.sorry_server);
+    }
+
     void check_tcp_server(const ServerDraft& draft) {
         const auto& server = draft.server;
-        if (draft.forward_known && server.forward != draft_.service.forward)
+        if (draft.forward_known && server.forward != forward_of(draft_.service))
             report_.add(draft.place, fmt::format("a server cannot have `forward = \"{}\"` {}; remove it",
                                                  to_string(server.forward), here_));
         if (!draft.address_known || addresses_.empty()) return;

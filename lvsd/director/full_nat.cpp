@@ -22,9 +22,7 @@ void with_each_server(auto& service, Do act) {
 }
 
 bool may_use_full_nat(const model::VirtualService& service) {
-    if (service.runs_on(model::Planes::layer7))
-        return model::may_bind_late(service) && service.forward == Forward::fullnat;
-    if (service.runs_on(model::Planes::tcp)) return false;
+    if (service.runs_on(model::Planes::proxy) && !model::may_bind_late(service)) return false;
     bool out = false;
     with_each_server(service, [&out](const auto& server) { out |= server.forward == Forward::fullnat; });
     return out;
@@ -73,8 +71,7 @@ public:
         const auto candidates = facts_.is_stock() ? std::vector<model::VirtualAddress>() : moving;
         std::set<IpAddress> used;
         with_each_server(service, [&](model::RealServer& server) {
-            if (!is_late && server.forward != Forward::fullnat) return;
-            server.forward = Forward::fullnat;
+            if (server.forward != Forward::fullnat) return;
             const auto sources = resolve_server(service, server, candidates);
             used.insert(sources.begin(), sources.end());
         });
@@ -86,21 +83,31 @@ public:
             add_limit(service, FullNatLimit::no_one_packet, "`one_packet` is off, because it needs lvsd's IPVS module");
     }
 
-    // lvsd/config has validated the service for lvsd-proxy, and has warned of `via`.
+    void choose_plane(model::VirtualService& service, const std::set<Endpoint>& proxied) {
+        if (!service.runs_on(model::Planes::ipvs)) return;
+        const bool is_optional = is_ipvs_optional(service.plane);
+        const auto addresses = addresses_of(service);
+        const auto was_proxied = [&proxied](const Endpoint& address) { return proxied.contains(address); };
+
+        service.plane = plane_on_host(service, facts_.module, facts_.abilities);
+        if (is_ipvs_optional(service.plane) && std::ranges::any_of(addresses, was_proxied))
+            service.plane = model::TcpPlane{model::Fallback::already_proxied};
+        if (service.runs_on(model::Planes::ipvs)) return;
+
+        service.proxy.stream_timeout = {};  // the default of a TCP proxy
+        if (is_optional) out_.proxied.insert(addresses.begin(), addresses.end());
+    }
+
     void resolve_fallback(model::VirtualService& service) {
-        const auto fallback = fallback_of(service.plane);
-        if (fallback == model::Fallback::none) return;
+        if (fallback_of(service.plane) == model::Fallback::none) return;
+        describe_fallback(service);
+
         auto& settings = service.proxy;
-        if (fallback == model::Fallback::stock_module) settings.stream_timeout = {};  // the default of a TCP proxy
         if (settings.idle_timeout) settings.stream_timeout = *settings.idle_timeout;
         with_each_server(service, [](model::RealServer& server) {
             for (auto& check : server.checks)
                 check.via = model::Via::server;
         });
-        const auto text =
-            fmt::format("lvsd-proxy serves it, because {}; a failover breaks its connections", reason_of(fallback));
-        out_.shown[service.name] = {.method = state::FullNatMethod::proxy, .survives_failover = false, .summary = text};
-        notes_[{"full NAT", text}].push_back(service.name);
     }
 
     void resolve_idle_timeout(model::VirtualService& service) {
@@ -131,6 +138,22 @@ public:
     }
 
 private:
+    [[nodiscard]] bool can_fail_over(const model::VirtualService& service) const {
+        return !config_.routers.empty() || service.announce != model::Announce::never;
+    }
+
+    void describe_fallback(const model::VirtualService& service) {
+        auto text = fmt::format("lvsd-proxy serves it, because {}", reason_of(fallback_of(service.plane)));
+        const auto ignored = ignored_ipvs_keys(service);
+        if (!ignored.empty()) text += fmt::format("; it ignores `{}`", fmt::join(ignored, "`, `"));
+        if (can_fail_over(service)) text += "; a failover breaks its connections";
+        out_.shown[service.name] = {.method = state::FullNatMethod::proxy, .survives_failover = false, .summary = text};
+
+        // A single director that does all that its file says needs no note.
+        if (service.forward || !ignored.empty() || can_fail_over(service))
+            notes_[{"full NAT", text}].push_back(service.name);
+    }
+
     // The address of a virtual router or of an interface is on one director only.
     [[nodiscard]] bool shares_sources(const model::VirtualService& service) const {
         const auto is_on_one = [this](const IpAddress& source) {
@@ -195,8 +218,7 @@ private:
         shown.summary = names.empty() ? "no route leads to a server" : fmt::format("from {}", fmt::join(names, ", "));
         if (service.shares_sources)
             shown.summary += ", which all active directors announce";
-        else if (is_fixed && !facts_.is_stock() &&
-                 (!config_.routers.empty() || service.announce != model::Announce::never))
+        else if (is_fixed && !facts_.is_stock() && can_fail_over(service))
             add_limit(service, FullNatLimit::fixed_source,
                       "the source address is fixed, so connections will not survive a failover (see fullnat.md)");
         if (service.shares_sources && service.protocol == model::Protocol::udp)
@@ -229,8 +251,8 @@ private:
 }  // namespace
 
 bool depends_on_module(const model::VirtualService& service) {
-    return may_use_full_nat(service) || fallback_of(service.plane) != model::Fallback::none ||
-           model::ipvs_idle_timeout(service);
+    return may_use_full_nat(service) || is_ipvs_optional(service.plane) ||
+           fallback_of(service.plane) != model::Fallback::none || model::ipvs_idle_timeout(service);
 }
 
 std::set<IpAddress> full_nat_servers(const model::Config& config) {
@@ -241,10 +263,10 @@ std::set<IpAddress> full_nat_servers(const model::Config& config) {
     return out;
 }
 
-FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts) {
+FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts, const std::set<Endpoint>& proxied) {
     Resolver resolver(config, facts);
     for (auto& service : config.services) {
-        if (facts.is_stock()) service.plane = with_stock_module(service.plane);
+        resolver.choose_plane(service, proxied);
         resolver.resolve_fallback(service);
         if (may_use_full_nat(service)) resolver.resolve(service);
         resolver.resolve_idle_timeout(service);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Decides how this machine carries out `forward = "fullnat"`: with which source address, and by which means.
+// Decides how this machine carries out full NAT: with which source address, and by which means.
 //
 //   our IPVS module        the servers get their `sources`, and the module does everything
 //   the kernel's module    IPVS does NAT, and nftables replaces the source (ipvs/source_nat.hpp)
@@ -40,10 +40,11 @@ struct Path {  // how the director reaches a server
 };
 
 struct FullNatFacts {
-    enum class Module : std::uint8_t { unknown, stock, ours };  // an old module of ours counts as stock
-    Module module = Module::unknown;                            // the last one that was loaded
-    std::map<IpAddress, Path> paths{};                          // by server; the last known one while it has no route
-    bool has_idle_timeout = false;                              // that module takes a timeout for each server
+    using Module = model::IpvsModule;   // an old module of ours counts as stock
+    Module module = Module::unknown;    // the last one that was loaded
+    std::map<IpAddress, Path> paths{};  // by server; the last known one while it has no route
+    bool has_idle_timeout = false;      // that module takes a timeout for each server
+    model::HostAbilities abilities{};
     [[nodiscard]] bool is_stock() const { return module == Module::stock; }
     friend bool operator==(const FullNatFacts&, const FullNatFacts&) = default;
 };
@@ -52,6 +53,7 @@ struct FullNat {
     ipvs::SourceNat source_nat{};                         // has sources only with the kernel's module
     std::map<std::string, state::FullNatStatus> shown{};  // by service, for state::Service::full_nat
     std::vector<std::string> notes{};                     // for state::Daemon::notes
+    std::set<Endpoint> proxied{};  // the addresses of the services that could use IPVS on another host, but not here
 };
 
 // Whether resolve_full_nat() may change the service.
@@ -59,6 +61,9 @@ struct FullNat {
 // The servers whose paths resolve_full_nat() needs. A host name without an address appears as 0.0.0.0 or ::.
 [[nodiscard]] std::set<IpAddress> full_nat_servers(const model::Config& config);
 // Changes `config`, which has addresses in place of host names, into what this machine can do.
-FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts);
+//
+// `proxied`: FullNat::proxied of the previous call. A service without `forward` that has one of these addresses stays in
+// lvsd-proxy even if the kernel could serve it by now, because a move would cut its connections.
+FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts, const std::set<Endpoint>& proxied);
 
 }  // namespace lvs::director

@@ -199,6 +199,11 @@ private:
         if (has("notified")) out_.notified.emplace(get("notified"), get("transition"));
         out_.is_forced |= has("forced");
         out_.filters_clients |= has("client_filter");
+        if (has("proxied")) {
+            const auto address = parse_endpoint(get("proxied"));
+            if (!address) return false;
+            out_.proxied.insert(*address);
+        }
         const bool is_srv = has("srv_name");
         if (!has("host_name") && !is_srv) return true;
         const auto address = IpAddress::parse(get("address"));
@@ -300,6 +305,8 @@ std::string print_handoff(const Handoff& handoff, const Machine& machine) {
         add_line(out, {{"notified", object}, {"transition", transition}});
     if (handoff.is_forced) add_line(out, {{"forced", true}});
     if (handoff.filters_clients) add_line(out, {{"client_filter", true}});
+    for (const auto& address : handoff.proxied)
+        add_line(out, {{"proxied", to_string(address)}});
     for (const auto& [key, records] : handoff.hosts)
         for (const auto& each : records)
             add_line(out, record_of(key, each));
@@ -351,9 +358,11 @@ Recovered recover(const Copies& copies, const Machine& machine) {
         out.is_stored = false;
     }
     out.handoff.hosts.clear();
+    out.handoff.proxied.clear();
     if (!copies.warden) return out;
     auto wardens = parse_handoff(*copies.warden, machine).handoff;
     out.handoff.hosts = wardens.hosts;
+    out.handoff.proxied = wardens.proxied;
     if (wardens.serial < out.handoff.serial) return out;
     out.is_stored = out.is_stored && wardens.serial == out.handoff.serial;
     out.handoff = std::move(wardens);

@@ -59,6 +59,7 @@ struct Handoff {
     bool is_forced = false;        // by lvsctl takeover --force
     bool filters_clients = false;  // nftables may have the table for `allow` and `deny`
     model::HostAddresses hosts;    // the addresses of host names; they count only in the warden's copy
+    std::set<Endpoint> proxied;    // FullNat::proxied; it counts only in the warden's copy, so a stop ends it
     friend bool operator==(const Handoff&, const Handoff&) = default;
 };
 

@@ -33,7 +33,7 @@ void Lifecycle::read_kernel(Time now, const model::Config& config) {
         if (!handoff_->owned.empty() && now < phase_ends_ && config_.names().is_waiting_for_address()) return;
         phase_ends_ = Time::max();
         // A read would load the module, and the kernel may lack it.
-        const bool reads = config.uses(model::Planes::ipvs) || host_.facts().late.is_known ||
+        const bool reads = config_.would_use_ipvs(config) || host_.facts().late.is_known ||
                            asks_for_late_binding(config) || !handoff_->owned.empty();
         reading_ = reads ? Reading::table : Reading::done;
         if (reads) out_.add(ReadTable{});

@@ -138,7 +138,8 @@ void read_table_line(const Statement& line, Draft& draft) {
     const bool is_service = is_among(line.take(0), "-A --add-service");
     if (!is_service && !is_among(line.keyword(), "-a --add-server")) return scope.leave_out(line, "expected -A or -a");
     TableLine read;
-    read.server.forward = model::Forward::dr;  // the default of ipvsadm
+    read.server.forward = model::Forward::dr;    // the default of ipvsadm
+    read.service.forward = read.server.forward;  // until the service has a server
     for (std::size_t at = 1; at < line.size(); ++at) {
         const auto& option = line.take(at);
         const bool is_match =

@@ -103,6 +103,7 @@ public:
         for (const auto& line : source_.block)
             if (is_among(line.keyword(), "real real6")) add_servers(line, check);
         add_fallback();
+        if (!service_.forward) service_.forward = model::Forward::dr;  // it has no server; "gate" is the default
         for (const auto& [key, line] : own_)
             if (is_among(key, kCheckKeys) && !line->is_taken(0))
                 scope_.drop(*line, false, fmt::format("the check has no use for {}", line->text()));

@@ -73,9 +73,6 @@ bool has_address(const VirtualService& service) {
 bool is_persistent(const VirtualService& service) {
     return service.persistence.has_value();
 }
-bool binds_with_full_nat(const VirtualService& service) {
-    return decides_once(service) && service.forward == Forward::fullnat;
-}
 bool lacks_our_module(const VirtualService& service) {
     return fallback_of(service.plane) == Fallback::stock_module;
 }
@@ -151,7 +148,7 @@ constexpr std::array kService{
                        "With `false`, IPVS refuses the client.",
                 .example = "false"}))),
     KeyRow(
-        used_on(Planes::layer4).or_if(binds_with_full_nat), Audience::everybody, Impact::visible,
+        used_on(Planes::layer4).or_if(decides_once), Audience::everybody, Impact::visible,
         member<&VirtualService::forward>(
             {.key = "forward",
              .doc =
@@ -159,8 +156,9 @@ constexpr std::array kService{
                  "address of the director: `fullnat` replaces both addresses in the kernel, and `proxy` is a TCP proxy "
                  "that needs no IPVS. With the other methods the servers see the client's address. With `nat` they "
                  "need the director as their gateway. With `dr`, direct routing, and `tun`, a tunnel, they need the "
-                 "virtual address and must use the port of the service. With `routes`, `fullnat` is for late binding.",
-             .example = R"("fullnat")"})),
+                 "virtual address and must use the port of the service. With `routes`, it is for late binding.",
+             .example = R"("fullnat")",
+             .otherwise = "full NAT; for TCP, the proxy on a host whose kernel cannot do that"})),
     KeyRow(
         used_on(Planes::ipvs).or_if(decides_once), Audience::everybody, Impact::visible,
         brief(local(member<&VirtualService::source_addresses>(

@@ -12,7 +12,7 @@ constexpr Member of_proxy(KeySpec key) {
 }
 
 bool has_full_nat(const VirtualService& service) {
-    return service.forward == Forward::fullnat;
+    return forward_of(service) == Forward::fullnat;
 }
 bool is_fallback(const VirtualService& service) {
     return fallback_of(service.plane) != Fallback::none;

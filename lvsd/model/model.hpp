@@ -132,7 +132,7 @@ struct VirtualService {
     std::string scheduler = "wlc";
     std::vector<std::string> scheduler_flags;  // "flag-1", "sh-port", "sh-fallback", "mh-port", "mh-fallback"
     bool fallback = true;                      // sh, mh, dh: another server for clients whose server has weight 0
-    Forward forward = Forward::nat;            // default of its servers
+    std::optional<Forward> forward;            // as the file names it; see forward_of()
     std::vector<IpAddress> source_addresses;   // with full NAT; empty: lvsd chooses one for each server
     bool shares_sources = false;  // the director sets it: all active directors have and announce `source_addresses`
     bool proxy_protocol_in_kernel = false;  // with full NAT: our module writes the header, not lvsd-proxy
@@ -178,6 +178,12 @@ struct VirtualService {
     [[nodiscard]] bool ends_tls() const { return acme || !certificates.empty(); }
     friend bool operator==(const VirtualService&, const VirtualService&) = default;
 };
+
+// Returns the method that the servers of the service inherit. Without `forward` it is full NAT, because servers need no
+// change for that. data_plane.hpp says where lvsd-proxy takes its place.
+[[nodiscard]] inline Forward forward_of(const VirtualService& service) {
+    return service.forward.value_or(Forward::fullnat);
+}
 
 // In the order of the file. Empty for a service with a firewall mark.
 [[nodiscard]] inline std::vector<Endpoint> addresses_of(const VirtualService& service) {

@@ -45,7 +45,7 @@ void add_route(VirtualService& service, RouteEntry entry) {
         service.pools.push_back(std::move(entry.pool));
     }
     service.routes.push_back(std::move(entry.route));
-    service.plane = resolve_plane(service, false);
+    service.plane = resolve_plane(service);
 }
 
 void merge_pools(VirtualService& service) {

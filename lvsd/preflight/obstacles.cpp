@@ -298,7 +298,7 @@ private:
 
     [[nodiscard]] Found stopped_responses(const Way::Server& server) const {
         const bool is_full = server.forward == Forward::fullnat;
-        if (is_full && network_.module == Network::Module::none) return std::nullopt;
+        if (is_full && network_.module == Network::Module::unknown) return std::nullopt;
         auto packet = departure();
         packet.source = end_of_service();
         packet.is_forwarded = !is_full || network_.module == Network::Module::stock;
@@ -350,7 +350,7 @@ private:
 
     [[nodiscard]] Found dropped_responses(const Way::Server& server, const FoundRoute& route) const {
         const bool is_full = server.forward == Forward::fullnat;
-        if (is_full && network_.module == Network::Module::none) return std::nullopt;
+        if (is_full && network_.module == Network::Module::unknown) return std::nullopt;
         auto packet = packet_of_service();
         if (!server.address.address.is_unspecified()) packet.source = server.address.address;
         packet.source_port = server.address.port;

@@ -39,10 +39,10 @@ struct Network {
         bool is_uplink = false;         // it has a default route
         bool may_have_clients = false;  // it has an address, and is neither lo nor a bridge, as for containers
     };
-    enum class Module : std::uint8_t { none, stock, ours };
+    using Module = model::IpvsModule;
     std::map<std::string, Interface> interfaces{};
     std::map<IpAddress, std::string> addresses{};  // with their interfaces
-    Module module = Module::none;
+    Module module = Module::unknown;
     bool conntrack = false;                            // net.ipv4.vs.conntrack
     bool accepts_in_vrfs = false;                      // net.ipv4.tcp_l3mdev_accept
     FoundRoute (*route)(const RouteQuery&) = nullptr;  // most servers need no lookup, so this is no table

@@ -63,6 +63,17 @@ bool RunningConfig::needs_resolution(const model::Config& config) const {
     return !added_.empty() || std::ranges::any_of(config.services, depends_on_module) || !host_names_in(config).empty();
 }
 
+bool RunningConfig::would_use_ipvs(const model::Config& config) const {
+    const auto& facts = host_.facts().full_nat;
+    return std::ranges::any_of(config.services, [&facts](const model::VirtualService& service) {
+        return kind_of(plane_on_host(service, facts.module, facts.abilities)) == model::Planes::ipvs;
+    });
+}
+
+const std::set<Endpoint>& RunningConfig::proxied() const {
+    return reloads() == 0 ? handoff_->proxied : resolution().full_nat.proxied;
+}
+
 std::uint64_t RunningConfig::sources() const {
     return names_.generation() + added_values_.generation + (written_ ? host_.network_generation() : 0);
 }
@@ -75,7 +86,7 @@ std::optional<model::Config> RunningConfig::preview(Time now, const model::Confi
     auto former = former_addresses_;
     former.add_to(out, addresses, now, engine_, true);
     out = with_addresses(std::move(out), addresses);
-    (void)resolve_full_nat(out, host_.facts().full_nat);
+    (void)resolve_full_nat(out, host_.facts().full_nat, proxied());
     return out;
 }
 
@@ -84,7 +95,7 @@ void RunningConfig::resolve(Time now, model::Config config, bool is_reload) {
     next.additions = add_servers(config, added_);
     former_addresses_.add_to(config, names_.known(), now, engine_, is_reload);
     config = with_addresses(std::move(config), names_.known(), &next.name_conflicts);
-    next.full_nat = resolve_full_nat(config, host_.facts().full_nat);
+    next.full_nat = resolve_full_nat(config, host_.facts().full_nat, proxied());
     cluster_.set_shares_ports(std::ranges::any_of(config.services, &model::VirtualService::shares_sources));
     if (!engine_.overrides().empty())
         orders_.before_configure(reloads() == 0 ? handoff_->services : engine_.known_services());
@@ -189,6 +200,7 @@ void RunningConfig::record() {
                          needs_services ? engine_.known_services() : std::vector<engine::KnownService>());
     }
     if (has_other_servers) {
+        handoff_.set(&Handoff::proxied, resolution().full_nat.proxied);
         handoff_.set(&Handoff::hosts, names_.known());
         handoff_.set(&Handoff::former_addresses, former_addresses_.all());
     }

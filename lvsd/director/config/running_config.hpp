@@ -42,6 +42,8 @@ public:
     // The copy that the engine would get for `config`. Absent: `config` itself.
     [[nodiscard]] std::optional<model::Config> preview(Time now, const model::Config& config,
                                                        const model::HostAddresses& addresses) const;
+    // Whether this host can give a service of `config`, as it is written, to IPVS.
+    [[nodiscard]] bool would_use_ipvs(const model::Config& config) const;
 
     void on_resolved(Time now, const model::HostKey& key, const runner::CommandEnd& answer);
     void read_added_servers();  // from the replicated set
@@ -75,6 +77,7 @@ public:
 
 private:
     [[nodiscard]] bool needs_resolution(const model::Config& config) const;
+    [[nodiscard]] const std::set<Endpoint>& proxied() const;
     [[nodiscard]] std::uint64_t sources() const;
     [[nodiscard]] bool is_outdated() const { return resolved_.is_behind(sources()); }
     void resolve(Time now, model::Config config, bool is_reload = false);

@@ -109,7 +109,7 @@ ConfigLoaded read_all(const ReadConfig& request, const Places& places, const Fil
     for (const auto& file : request.draft)
         if (file.is_restricted) out.files.restricted.push_back(hash_of(file.text));
     for (const auto& service : out.loaded.config->services)
-        if (service.runs_on(model::Planes::proxy))
+        if (service.runs_on(model::Planes::proxy) || is_ipvs_optional(service.plane))
             std::ranges::copy_if(addresses_of(service), std::inserter(out.occupied, out.occupied.end()),
                                  proxy::is_occupied);
     out.has_ipvs = ::access("/proc/net/ip_vs", F_OK) == 0;

@@ -26,6 +26,7 @@
 #include "lvsd/proxy/io/server_tls.hpp"
 #include "lvsd/runtime/fd_link.hpp"
 #include "lvsd/runtime/init.hpp"
+#include "lvsd/runtime/program.hpp"
 #include "lvsd/runtime/runtime.hpp"
 #include "lvsd/runtime/warden_link.hpp"
 #include "lvsd/warden/io/process.hpp"
@@ -102,8 +103,8 @@ void validate_needs(config::Loaded& loaded, const std::string& path) {
         if (const auto& [file, text] = service.tls.client_ca; text)
             if (const auto read = proxy::add_authorities(proxy::TrustStore(X509_STORE_new()).get(), *text); !read)
                 refuse(fmt::format("has a wrong file: `client_ca` is \"{}\", but {}", file, read.error().context));
-        if (service.runs_on(model::Planes::ipvs) && service.proxy.rules.filters_clients() &&
-            ::access("/usr/sbin/nft", X_OK) != 0)
+        if (service.runs_on(model::Planes::ipvs) && !is_ipvs_optional(service.plane) &&
+            service.proxy.rules.filters_clients() && ::access("/usr/sbin/nft", X_OK) != 0)
             refuse("has `allow` or `deny`, which need nft(8) with IPVS; install the package nftables");
         check(service.route_settings.tls);
         for (const auto& route : service.routes)
@@ -114,6 +115,37 @@ void validate_needs(config::Loaded& loaded, const std::string& path) {
             errors.push_back(config::public_error(path, "[cluster.witness] has a wrong file: " + fault));
     locate(errors, loaded.sources);
     loaded.diagnostics.insert(loaded.diagnostics.end(), errors.begin(), errors.end());
+}
+
+// Gives each service without `forward` the data plane that it would get if lvsd started now.
+model::Config with_planes_of_host(model::Config config, model::IpvsModule module) {
+    const auto abilities = preflight::read_host_abilities();
+    for (auto& service : config.services)
+        if (is_ipvs_optional(service.plane)) service.plane = plane_on_host(service, module, abilities);
+    return config;
+}
+
+// Warns of the keys that have no effect on this host. `here` is the result of with_planes_of_host() for `written`.
+void warn_of_ignored_keys(const model::Config& written, const model::Config& here, const std::string& path,
+                          std::vector<config::Diagnostic>& warnings) {
+    for (std::size_t i = 0; i < here.services.size(); ++i) {
+        const auto& service = here.services[i];
+        if (service.plane == written.services[i].plane) continue;
+        for (const auto key : ignored_ipvs_keys(service))
+            warnings.push_back(
+                {path, 0, 0,
+                 fmt::format(
+                     "[virtual_service.{}]: `{}` has no effect in lvsd-proxy, which serves this service because {}",
+                     service.name, key, reason_of(fallback_of(service.plane)))});
+    }
+}
+
+// A service without `forward` uses IPVS only if the module is loaded when the service starts. It may be missing, so a
+// failure is no error.
+void load_optional_ipvs(const model::Config& config) {
+    const bool is_wanted = std::ranges::any_of(config.services, model::is_ipvs_optional, &model::VirtualService::plane);
+    if (!is_wanted || ::access("/proc/net/ip_vs", F_OK) == 0 || !preflight::read_host_abilities().may_use_ipvs) return;
+    (void)run_program({"/sbin/modprobe", "-q", "ip_vs"}, "", std::chrono::seconds(10));
 }
 
 }  // namespace
@@ -136,21 +168,23 @@ config::Loaded load_at_start(const Options& options) {
 
 PreflightReport run_preflight(const config::Loaded& loaded, const Options& options) {
     const auto& path = options.config_path;
-    const auto facts = preflight::read_host_facts(*loaded.config);
-    PreflightReport out{{}, preflight::program_warnings(*loaded.config, path), preflight::hints(*loaded.config, facts)};
+    const auto network = preflight::read_network();
+    const auto here = with_planes_of_host(*loaded.config, network.module);
+    const auto facts = preflight::read_host_facts(here);
+
+    PreflightReport out{{}, preflight::program_warnings(*loaded.config, path), preflight::hints(here, facts)};
+    warn_of_ignored_keys(*loaded.config, here, path, out.warnings);
     for (auto& warning : certificate_warnings(*loaded.config, path, options.state_dir))
         out.warnings.push_back(std::move(warning));
-    if (const auto warning = preflight::ipsec_warning(*loaded.config, facts))
-        out.warnings.push_back({path, 0, 0, *warning});
-    for (auto& warning : preflight::host_warnings(*loaded.config, facts, path))
+    if (const auto warning = preflight::ipsec_warning(here, facts)) out.warnings.push_back({path, 0, 0, *warning});
+    for (auto& warning : preflight::host_warnings(here, facts, path))
         out.warnings.push_back(std::move(warning));
     for (const auto& sentence : refused_writes(loaded, options.log_dir))
         out.warnings.push_back({path, 0, 0, sentence});
     for (const auto& fault : refused_paths(loaded, path, options.state_dir))
         out.obstacles.push_back({path, 0, 0, fault.sentence});
-    const auto ways = preflight::ways_of(*loaded.config);
-    for (const auto& [service, obstacle] :
-         find_obstacles(ways, facts.ruleset, preflight::read_network(), preflight::Search::all)) {
+    const auto ways = preflight::ways_of(here);
+    for (const auto& [service, obstacle] : find_obstacles(ways, facts.ruleset, network, preflight::Search::all)) {
         if (obstacle.kind == preflight::Obstacle::Kind::closed_port) continue;  // host_warnings() has it
         auto& list = obstacle.is_total ? out.obstacles : out.warnings;
         list.push_back({path, 0, 0, fmt::format("[virtual_service.{}]: {}", service, obstacle.text), obstacle.command});
@@ -162,6 +196,7 @@ PreflightReport run_preflight(const config::Loaded& loaded, const Options& optio
 
 int run(const Options& options, config::Loaded loaded) {
     if (!check_capabilities(*loaded.config)) return 1;
+    load_optional_ipvs(*loaded.config);
     asio::io_context loop(1);
     MainLoop main_loop(loop, options);
     if (const auto started = main_loop.start(std::move(loaded)); !started) {

@@ -319,7 +319,7 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
         service.settings = config.proxy;
         // A client can make the module hand its connection to lvsd-proxy. That must not change the address that the
         // server sees.
-        service.settings.transparent |= service.binds_late && config.forward != model::Forward::fullnat;
+        service.settings.transparent |= service.binds_late && forward_of(config) != model::Forward::fullnat;
         for (const auto& server : status->servers)
             service.parts.insert(proxy::stats_key(server.address));
         service.is_encrypted = config.ends_tls();

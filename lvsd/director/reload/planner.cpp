@@ -61,7 +61,7 @@ void Planner::begin(Time now, Reload& reload) {
         reload.answers[key];
         out_.add(LookUp{key});
     }
-    reload.needs_table = !desired_.kernel.value.is_used && reload.candidate->has_ipvs && next.uses(model::Planes::ipvs);
+    reload.needs_table = !desired_.kernel.value.is_used && reload.candidate->has_ipvs && config_.would_use_ipvs(next);
     if (reload.needs_table) out_.add(ReadTable{});
     reload.deadline = now + kKnownNameWait;
 }
@@ -127,7 +127,11 @@ std::string Planner::self_check_error_after(Time now, const Reload& reload, cons
     SelfCheck::Inputs inputs{observed.ipvs_error, true, host_.facts().forwards4, host_.facts().forwards6};
     if (guesses && !config_.resolution().needs_ipvs && !reload.candidate->has_ipvs)
         inputs.ipvs_error = "its module may be missing";
-    auto occupied = reload.candidate->occupied;
+    std::set<Endpoint> occupied;
+    for (const auto& service : next.services)
+        for (const auto& address : addresses_of(service))
+            if (service.runs_on(model::Planes::proxy) && reload.candidate->occupied.contains(address))
+                occupied.insert(address);
     for (const auto& service : desired_.proxy.value)
         for (const auto& own : service.addresses)
             std::erase_if(occupied, [&own](const Endpoint& each) { return model::overlap(each, own); });

@@ -309,7 +309,7 @@ public:
         out.scheduler = config.scheduler;
         out.forward = config.runs_on(model::Planes::proxy) && status.late != engine::Late::open
                           ? "proxy"
-                          : model::to_string(config.forward);
+                          : model::to_string(forward_of(config));
         out.state = status.state;
         out.reason = status.reason;
         out.is_leaving = status.is_leaving;

@@ -340,7 +340,7 @@ private:
         int backups = 0;
         for (const auto& each : backend.servers) {
             auto server = each.server;
-            server.forward = out_.forward;
+            server.forward = forward_of(out_);
             if (each.is_disabled) server.weight = Weight::of(0);
             if (each.is_backup)
                 server.tier = static_cast<std::uint8_t>(backend.uses_all_backups ? 1 : std::min(++backups, 15));

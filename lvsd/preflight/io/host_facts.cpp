@@ -2,12 +2,16 @@
 #include "lvsd/preflight/io/host_facts.hpp"
 
 #include <ifaddrs.h>
+#include <linux/capability.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <memory>
 #include <sstream>
@@ -82,6 +86,17 @@ std::uint64_t read_filtered() {
     return 0;
 }
 
+// The kernel accepts requests to IPVS only with CAP_NET_ADMIN in the initial user namespace.
+bool may_use_ipvs() {
+    constexpr ino_t kInitialUserNamespace = 0xEFFFFFFD;  // PROC_USER_INIT_INO
+    struct stat own {};
+    if (::stat("/proc/self/ns/user", &own) == 0 && own.st_ino != kInitialUserNamespace) return false;
+
+    __user_cap_header_struct header{.version = _LINUX_CAPABILITY_VERSION_3, .pid = 0};
+    std::array<__user_cap_data_struct, 2> sets{};
+    return ::syscall(SYS_capget, &header, sets.data()) == 0 && (sets[0].effective & CAP_TO_MASK(CAP_NET_ADMIN)) != 0;
+}
+
 }  // namespace
 
 std::set<std::string> interface_names() {
@@ -116,6 +131,13 @@ std::vector<std::pair<Prefix, std::string>> read_addresses() {
     }
     ::freeifaddrs(list);
     return out;
+}
+
+model::HostAbilities read_host_abilities() {
+    return {.may_use_ipvs = may_use_ipvs(),
+            .has_nftables = ::access("/usr/sbin/nft", X_OK) == 0,
+            .forwards4 = forwards(Family::ipv4),
+            .forwards6 = forwards(Family::ipv6)};
 }
 
 bool is_uplink(const std::string& interface) {

@@ -14,6 +14,9 @@ namespace lvs::preflight {
 // Each address of this machine, and its interface.
 [[nodiscard]] std::vector<std::pair<Prefix, std::string>> read_addresses();
 
+// Reads what this process and this host offer to full NAT. It loads no module.
+[[nodiscard]] model::HostAbilities read_host_abilities();
+
 // Whether the interface has an IPv4 default route, or is the only one with addresses.
 [[nodiscard]] bool is_uplink(const std::string& interface);
 

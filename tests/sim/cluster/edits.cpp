@@ -223,11 +223,11 @@ config::Loaded parsed(const model::Config& edited) {
     for (auto& service : config.services) {  // `forward = "proxy"` holds for a whole service
         const auto follow = [&service](model::RealServer& server) {
             if (service.forward == model::Forward::proxy || server.forward == model::Forward::proxy)
-                server.forward = service.forward;
+                server.forward = forward_of(service);
         };
         std::ranges::for_each(service.servers, follow);
         if (service.sorry_server) follow(*service.sorry_server);
-        service.plane = resolve_plane(service, false);
+        service.plane = resolve_plane(service);
         if (service.runs_on(model::Planes::ipvs)) service.proxy.stream_timeout = model::ProxySettings{}.stream_timeout;
         if (fallback_of(service.plane) != model::Fallback::none)
             service.proxy.stream_timeout = {};  // it has idle_timeout
@@ -243,7 +243,7 @@ model::Config first_config(Random& random) {
         service.match = virtual_address(std::ssize(config.services));
         service.servers = {new_server(1, false), new_server(std::ssize(config.services) + 1, random.chance(30))};
         for (auto& server : service.servers)
-            server.forward = service.forward;
+            server.forward = forward_of(service);
     }
     add_router(config, "r", 51);
     if (auto with_routes = config; random.chance(30)) {

@@ -19,7 +19,7 @@ IpAddress address_of(const Host& host) {
 
 // A router leads to the servers with odd numbers. The others are on a link that has no virtual address.
 director::FullNatFacts full_nat_facts(const Host& host, const model::Config& config) {
-    using enum director::FullNatFacts::Module;
+    using enum model::IpvsModule;
     director::FullNatFacts out{host.has_our_module ? ours : stock};
     out.has_idle_timeout = host.has_our_module;
     for (const auto& server : director::full_nat_servers(config))

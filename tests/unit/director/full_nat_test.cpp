@@ -173,7 +173,7 @@ TEST_F(FullNatTest, OnlyAModuleThatKnowsTheIdleTimeoutGetsIt) {
     EXPECT_THAT(errors(file(kVip, "idle_timeout = '1500ms'")), testing::HasSubstr("whole seconds"));
 }
 
-TEST_F(FullNatTest, LateBindingUsesItUnlessTheClientsAddressIsPromised) {
+TEST_F(FullNatTest, LateBindingUsesItUnlessTheFileNamesNat) {
     const auto site = [](std::string_view addresses, std::string_view keys) {
         return fmt::format(
             "virtual_router.r = {{ interface = 'eth0', vrid = 1, addresses = [{}] }}\n[virtual_service.web]\n"
@@ -181,10 +181,10 @@ TEST_F(FullNatTest, LateBindingUsesItUnlessTheClientsAddressIsPromised) {
             addresses, keys);
     };
     const auto gateway = kVip + ", '10.0.0.1/24 dev eth1'";
-    EXPECT_THAT(resolve(site(kVip, "")), testing::StartsWith("from 10.0.0.2"));
-    EXPECT_EQ(resolve(site(gateway, "")), "");
-    EXPECT_EQ(resolve(site(gateway, "forward = 'fullnat'")), "from 10.0.0.1");
-    EXPECT_EQ(resolve(site(kVip, "late_binding = 'on'")), "");
+    EXPECT_EQ(resolve(site(kVip, "")), "");
+    EXPECT_THAT(resolve(site(kVip, "late_binding = 'on'")), testing::StartsWith("from 10.0.0.2"));
+    EXPECT_EQ(resolve(site(gateway, "late_binding = 'on'")), "from 10.0.0.1");
+    EXPECT_EQ(resolve(site(gateway, "late_binding = 'on'\nforward = 'nat'")), "");
 }
 
 TEST_F(FullNatTest, BadKeysAreRefused) {
@@ -201,10 +201,9 @@ TEST_F(FullNatTest, BadKeysAreRefused) {
     EXPECT_THAT(errors(file(kVip, "protocol = 'udp'\nsorry_server = { address = '2001:db8::1', forward = 'tun' }")),
                 HasSubstr("another IP version"));
     EXPECT_THAT(errors(file(kVip, "protocol = 'sctp'")), HasSubstr("TCP and UDP only"));
-    EXPECT_THAT(
-        errors(
-            "[virtual_service.a]\naddress = '192.0.2.1:80'\nservers = ['10.0.0.1']\nsource_addresses = ['10.0.0.2']"),
-        HasSubstr("needs `forward = \"fullnat\"`"));
+    EXPECT_THAT(errors("[virtual_service.a]\naddress = '192.0.2.1:80'\nforward = 'nat'\nservers = "
+                       "['10.0.0.1']\nsource_addresses = ['10.0.0.2']"),
+                HasSubstr("needs `forward = \"fullnat\"`"));
 }
 
 TEST_F(FullNatTest, TheTableFollowsTheFacts) {
@@ -232,6 +231,80 @@ TEST_F(FullNatTest, ThePlanSeesASourceAddressGo) {
     EXPECT_THAT(plan, testing::HasSubstr("the connections to web are cut"));
 }
 
+class WithoutForward : public FullNatTest {
+protected:
+    WithoutForward() { facts_.abilities = {.may_use_ipvs = true, .has_nftables = true, .forwards4 = true}; }
+
+    static std::string web(std::string_view keys = "", std::string_view address = "192.0.2.10:80",
+                           std::string_view server = "10.0.0.11:81") {
+        return fmt::format("[virtual_service.web]\naddress = '{}'\nservers = ['{}']\n{}\n", address, server, keys);
+    }
+
+    bool is_in_ipvs(const std::string& text) {
+        resolve(text);
+        return config_.services[0].runs_on(model::Planes::ipvs);
+    }
+};
+
+TEST_F(WithoutForward, TcpIsInIpvsExactlyWhereFullNatWorks) {
+    for (const auto loaded : {Module::unknown, Module::stock, Module::ours})
+        for (unsigned bits = 0; bits < 8; ++bits) {
+            SCOPED_TRACE(fmt::format("module {}, abilities {}", static_cast<int>(loaded), bits));
+            const model::HostAbilities host{
+                .may_use_ipvs = (bits & 1U) != 0, .has_nftables = (bits & 2U) != 0, .forwards4 = (bits & 4U) != 0};
+            facts_.module = loaded;
+            facts_.abilities = host;
+            const bool by_ours = loaded == Module::ours && host.may_use_ipvs;
+            const bool by_stock = loaded == Module::stock && host.may_use_ipvs && host.has_nftables && host.forwards4;
+
+            EXPECT_EQ(is_in_ipvs(web()), by_ours || by_stock);
+            EXPECT_EQ(is_in_ipvs(web("sorry_server = '127.0.0.1:81'")), by_ours);
+            EXPECT_EQ(is_in_ipvs(web("deny = ['10.9.0.0/16']")), (by_ours || by_stock) && host.has_nftables);
+            for (const auto& text :
+                 {web("", "*:80"), web("", "127.0.0.1:80"), web("proxy_protocol = 'v2'"), web("", "[2001:db8::1]:80")})
+                EXPECT_FALSE(is_in_ipvs(text)) << text;
+            for (const auto& text :
+                 {web("forward = 'fullnat'"), web("protocol = 'udp'"), web("persistence = '1m'", "192.0.2.10:0"),
+                  web("sorry_server = { address = '10.0.0.9', forward = 'dr' }")})
+                EXPECT_TRUE(is_in_ipvs(text)) << text;
+        }
+}
+
+TEST_F(WithoutForward, TheStatusHasTheReasonAndTheIgnoredKeys) {
+    facts_.module = Module::unknown;
+    EXPECT_EQ(resolve(web("idle_timeout = '1h'")),
+              "lvsd-proxy serves it, because the kernel has no IPVS module loaded");
+    EXPECT_THAT(result_.notes, testing::IsEmpty());
+
+    EXPECT_THAT(resolve(web("scheduler = 'sed'\nfast_path = 'never'\ncheck = { kind = 'tcp', via = 'service' }")),
+                testing::EndsWith("; it ignores `fast_path`, `via`, `scheduler`"));
+    EXPECT_THAT(result_.notes, testing::SizeIs(1));
+}
+
+TEST_F(WithoutForward, AFileThatCannotServeIsRefused) {
+    EXPECT_THAT(errors(web("protocol = 'sctp'")), testing::HasSubstr("set `forward` to"));
+    EXPECT_THAT(errors(web("helper = 'ftp'")), testing::HasSubstr("`forward = \"nat\"`"));
+    EXPECT_THAT(errors(web("max_connections = 5")), testing::HasSubstr("`forward = \"proxy\"`"));
+    EXPECT_THAT(errors(web("", "192.0.2.10:80", "192.0.2.10:80")), testing::HasSubstr("is this service itself"));
+}
+
+TEST_F(WithoutForward, OnlyTheFileMovesARunningServiceOutOfTheProxy) {
+    Rig rig(web());
+    rig.host.full_nat = facts_;
+    rig.wait(std::chrono::seconds(2));
+    rig.apply(web("scheduler = 'rr'"));
+    EXPECT_FALSE(rig.desired().kernel.value.is_used);
+
+    const auto handoff = print_handoff(*rig.desired().handoff, {});
+    EXPECT_THAT(recover({.file = handoff, .spare = {}, .warden = handoff}, {}).handoff.proxied, testing::SizeIs(1));
+    EXPECT_THAT(recover({.file = handoff, .spare = {}, .warden = {}}, {}).handoff.proxied, testing::IsEmpty());
+
+    for (const auto* keys : {"forward = 'fullnat'", ""}) {
+        rig.apply(web(keys));
+        EXPECT_TRUE(rig.desired().kernel.value.is_used) << keys;
+    }
+}
+
 class FailedClientsTest : public testing::Test {
 protected:
     // The alerts after the kernel has counted this for the two servers.
@@ -250,7 +323,8 @@ protected:
             out.push_back(std::string(to_string(alert.kind)) + ": " + alert.command);
         return out;
     }
-    Rig rig_{"[virtual_service.web]\naddress = '192.0.2.10:80'\nservers = ['10.0.0.11', '10.0.0.12']\n"};
+    Rig rig_{
+        "[virtual_service.web]\naddress = '192.0.2.10:80'\nforward = 'nat'\nservers = ['10.0.0.11', '10.0.0.12']\n"};
 };
 
 TEST_F(FailedClientsTest, ThreeUnansweredConnectionsNameFullNat) {

@@ -46,6 +46,8 @@ const std::set<std::string> kOfSituations{
 const std::set<std::string> kNotAlone{"route.group", "server.srv", "server.template", "service.family",
                                       "service.groups"};
 
+const std::string kWithNat = "[service_defaults]\nforward = 'nat'\n";
+
 struct Section {
     std::string name;
     const model::Members& members;
@@ -57,7 +59,7 @@ std::vector<Section> sections() {
     const std::string router6 =
         "[virtual_router.other]\ninterface = 'eth0'\nvrid = 2\naddresses = ['2001:db8::1/64']\n";
     const std::string second = "[virtual_router.other]\ninterface = 'eth0'\nvrid = 2\naddresses = ['192.0.2.2/24']\n";
-    const std::string name = "[virtual_service.s]\n", service = name + "address = '192.0.2.1:80'\n";
+    const std::string name = kWithNat + "[virtual_service.s]\n", service = name + "address = '192.0.2.1:80'\n";
     const std::string
         servers = "servers = [{ address = '10.0.0.1:80', weight = 10 }, { address = '10.0.0.2:80', weight = 10 }]\n",
         routes = "routes = [{ servers = ['10.0.0.1:80'] }]\n";
@@ -272,7 +274,7 @@ protected:
         for (const auto& address : {plane.other_server, std::string("10.0.0.1:80")})
             out += fmt::format("[[virtual_service.s.{}servers]]\naddress = '{}'\nweight = 10\n",
                                plane.route.empty() ? "" : "routes.", address);
-        return out + place("server") +
+        return kWithNat + out + place("server") +
                "[announce]\ntable = 9\n[virtual_router.web]\ninterface = 'eth0'\nvrid = 1\naddresses = "
                "['192.0.2.1/24']\n";
     }

@@ -161,7 +161,7 @@ struct NewAddress : testing::TestWithParam<const char*> {
     Rig rig{file(), false};
 };
 INSTANTIATE_TEST_SUITE_P(Planes, NewAddress,
-                         testing::Values("routes = [{ servers = ['app:80'] }]", "servers = ['app:80']",
+                         testing::Values("routes = [{ servers = ['app:80'] }]", "servers = ['app:80']\nforward = 'nat'",
                                          "servers = ['app:80']\nforward = 'proxy'"),
                          [](const auto& each) { return std::to_string(each.index); });
 

@@ -15,7 +15,7 @@ inline constexpr const char* kVip = "192.0.2.10:80";
 inline void set_routes(model::VirtualService& service, const std::vector<model::RouteEntry>& entries) {
     service.routes.clear();
     service.pools.clear();
-    service.plane = resolve_plane(service, false);
+    service.plane = resolve_plane(service);
     for (const auto& entry : entries)
         add_route(service, entry);
     merge_pools(service);
@@ -42,6 +42,7 @@ inline model::VirtualService service(const std::string& name, const std::string&
     model::VirtualService out;
     out.name = name;
     out.match = *parse_endpoint(address);
+    out.forward = model::Forward::nat;
     out.servers = std::move(servers);
     return out;
 }

@@ -317,3 +317,35 @@ def test_the_directors_are_servers_themselves(make_cluster, serve):
     with connect(cluster["c1"], VIP, 2):
         wait_for(lambda: first.status()["services"][1]["active_connections"] and "backup, ready" in first.screen(), 20, "d2 is ready")
         assert ("connections of other can break" in lvsctl_of(first)[1]("switchover").stderr) != is_ours()
+
+
+def test_the_default_follows_the_host_and_cuts_no_connection(make_cluster, serve):
+    cluster = make_cluster(site())
+    node, client = cluster["d1"], cluster["c1"]
+    serve(cluster["s1"])
+    address, source = "192.0.2.2", "10.0.0.2"
+    web = f'[virtual_service.web]\naddress = "{address}:80"\nservers = ["10.0.0.11:7"]\n'
+
+    def method_of(director) -> str:
+        wait_for(lambda: director.servers("web") and seen_from(node, address, 80) == source, 90, "a client on the director is served")
+        return director.status()["services"][0]["forward"]
+
+    node.sysctl({"net.ipv4.ip_forward": 0})
+    director = Director(node, web).start()
+    method = "fullnat" if is_ours() else "proxy"
+    assert method_of(director) == method
+    assert ("needs IP forwarding" in director.screen("web")) != is_ours()
+
+    with connect(client, address, 80) as session:
+        assert source_of(session) == source
+        node.sysctl({"net.ipv4.ip_forward": 1})
+        director.accept(web + 'scheduler = "rr"\n')
+        assert method_of(director) == method
+        assert method_of(director.restart()) == method
+        assert source_of(session) == source
+
+    assert director.stop() == 0
+    director.config.write_text(web + web.replace("web", "udp") + 'protocol = "udp"\n')
+    assert method_of(director.start()) == "fullnat"
+    assert seen_from(client, address, 80) == seen_from(client, address, 80, socket.SOCK_DGRAM) == source
+    assert not alerts(director)

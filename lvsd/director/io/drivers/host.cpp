@@ -34,13 +34,22 @@ bool detect_late_binding(LateBinding& late, const model::Config& config, bool ha
 
 // A lack of file descriptors must not look like another module, so a request that fails changes nothing of ours.
 void detect_module(FullNatFacts& facts) {
-    using enum FullNatFacts::Module;
+    using enum model::IpvsModule;
     const bool may_be_ours = ::access("/sys/module/ip_vs/version", F_OK) == 0;
     if (::access("/proc/net/ip_vs", F_OK) != 0) return;
     const auto version = may_be_ours ? ipvs::extension_version() : 0;
     if (may_be_ours && version == 0 && facts.module == ours) return;
     facts.module = version >= 2 ? ours : stock;
     facts.has_idle_timeout = version >= 3;
+}
+
+// An ability is never taken back, because a read that fails once would move services to lvsd-proxy and cut their
+// connections. A real loss raises an alert instead.
+void add_abilities(model::HostAbilities& known, const model::HostAbilities& found) {
+    known.may_use_ipvs |= found.may_use_ipvs;
+    known.has_nftables |= found.has_nftables;
+    known.forwards4 |= found.forwards4;
+    known.forwards6 |= found.forwards6;
 }
 
 std::optional<Path> read_path_to(const IpAddress& server, std::span<const preflight::IpsecSelector> protected_traffic) {
@@ -91,8 +100,10 @@ bool has_ended(const Process& process) {
 }  // namespace
 
 bool read_host(HostFacts& facts, const model::Config& config, bool has_entries, ipvs::Sysctls& sysctls) {
-    facts.forwards4 = forwards(Family::ipv4);
-    facts.forwards6 = forwards(Family::ipv6);
+    const auto abilities = preflight::read_host_abilities();
+    facts.forwards4 = abilities.forwards4;
+    facts.forwards6 = abilities.forwards6;
+    add_abilities(facts.full_nat.abilities, abilities);
     detect_module(facts.full_nat);
     read_paths(facts.full_nat.paths, full_nat_servers(config),
                static_cast<std::size_t>(monotonic_now().time_since_epoch() / std::chrono::seconds(1)));
