@@ -90,7 +90,7 @@ private:
             out.service.match = *endpoint;
             out.service.family = endpoint->address.family();
             out.match_known = true;
-            if (std::get<std::string>(find(*fields.table, "address")->value.data).starts_with('*'))
+            if (as_ipv4_wildcard(std::get<std::string>(find(*fields.table, "address")->value.data)))
                 out.service.more = {model::wildcards(endpoint->port).back()};
         }
         if (fields.get<std::vector<std::string>>("addresses")) read_addresses(out);
@@ -98,8 +98,9 @@ private:
     }
 
     static std::optional<std::vector<Endpoint>> read_range(const std::string& text, std::size_t max) {
-        if (!text.starts_with("*:")) return parse_endpoint_range(text, max);
-        const auto ports = parse_endpoint_range("0.0.0.0" + text.substr(1), max / 2);
+        const auto wildcard = as_ipv4_wildcard(text);
+        if (!wildcard) return parse_endpoint_range(text, max);
+        const auto ports = parse_endpoint_range(*wildcard, max / 2);
         if (!ports) return std::nullopt;
         std::vector<Endpoint> out;
         for (const auto& each : *ports)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Parses the host names of servers.
+// Parses the host names of servers, and the addresses that have only a port.
 #include <fmt/core.h>
 
 #include "lvsd/config/value.hpp"
@@ -30,6 +30,12 @@ std::optional<HostName> parse_host_name(std::string_view text) {
     const auto before_last = out.name.substr(0, out.name.size() - last.size());
     if (IpAddress::parse(before_last + "0")) return std::nullopt;
     return out;
+}
+
+std::optional<std::string> as_ipv4_wildcard(std::string_view text) {
+    if (text.starts_with('*')) text.remove_prefix(1);
+    if (!text.starts_with(':')) return std::nullopt;
+    return fmt::format("0.0.0.0{}", text);
 }
 
 std::string written_address(const RealServer& server) {

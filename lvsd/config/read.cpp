@@ -88,7 +88,7 @@ std::optional<ParamValue> from_text(const KeySpec& key, const std::string& text)
         case ValueType::address:
             return widen(IpAddress::parse(text));
         case ValueType::endpoint:
-            return widen(parse_endpoint(text.starts_with("*:") ? "0.0.0.0" + text.substr(1) : text));
+            return widen(parse_endpoint(as_ipv4_wildcard(text).value_or(text)));
         case ValueType::prefix:
             return widen(parse_prefix(text));
         case ValueType::host:
@@ -135,11 +135,24 @@ std::optional<StatusRange> status_range(const Value& value) {
 
 // ---- values with their errors -----------------------------------------------------------------------------
 
+// Returns the right spellings for an address to listen on that is written as "localhost:8080" or as 8080.
+std::string hint_for_endpoint(const Value& value) {
+    const auto* text = std::get_if<std::string>(&value.data);
+    const auto written = text != nullptr ? *text : show(value);
+    const auto host = parse_host_name(written);
+    const std::uint64_t port = host ? host->port.value_or(0) : parse_number(written).value_or(0);
+    if (port == 0 || port > 65535) return {};
+
+    return fmt::format(R"(; write ":{0}" for all addresses of this machine, or "127.0.0.1:{0}" for local clients)",
+                       port);
+}
+
 // `verb` is "contains" for an item of a list.
 void report_error(const KeySpec& key, const Value& value, Report& report, std::string_view verb = "is") {
     std::string hint;
     const auto* text = std::get_if<std::string>(&value.data);
     if (text) hint = suggest_value(*text, key.choices);
+    if (key.type == ValueType::endpoint) hint = hint_for_endpoint(value);
     report.add_once(value.place, {"", fmt::format("`{}` {} {}", key.key, verb, show(value)),
                                   fmt::format(", expected {}{}", expectation(key), hint)});
 }

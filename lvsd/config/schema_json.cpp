@@ -16,7 +16,7 @@ constexpr std::string_view kDurationPattern = "^([0-9]+(\\.[0-9]+)?(d|h|m|s|ms|u
 constexpr std::string_view kAddressPattern = "^([0-9]{1,3}(\\.[0-9]{1,3}){3}|[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*)$";
 constexpr std::string_view kPrefixPattern =
     "^([0-9]{1,3}(\\.[0-9]{1,3}){3}|[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*)(/[0-9]{1,3})?$";
-constexpr std::string_view kEndpointPattern = "^([*]|[0-9]{1,3}(\\.[0-9]{1,3}){3}|\\[[0-9A-Fa-f:.]+\\]):[0-9]{1,5}$";
+constexpr std::string_view kEndpointPattern = "^([*]?|[0-9]{1,3}(\\.[0-9]{1,3}){3}|\\[[0-9A-Fa-f:.]+\\]):[0-9]{1,5}$";
 constexpr std::string_view kHostPattern =
     "^([0-9]{1,3}(\\.[0-9]{1,3}){3}(:[0-9]{1,5})?|\\[[0-9A-Fa-f:.]+\\]:[0-9]{1,5}|[0-9A-Fa-f:.]*:[0-9A-"
     "Fa-f:.]*|[A-Za-z0-9._-]*[A-Za-z_-][A-Za-z0-9_-]*(:[0-9]{1,5})?)$";

@@ -362,6 +362,9 @@ using ForeignWord = std::pair<std::string_view, std::string_view>;  // theirs, o
 [[nodiscard]] Value expand(std::vector<Value> files, Report& report);
 // "192.0.2.10-192.0.2.13:80", "[2001:db8::1]:80-82". Nothing if the text is invalid or has more than `max` endpoints.
 [[nodiscard]] std::optional<std::vector<Endpoint>> parse_endpoint_range(std::string_view text, std::size_t max);
+// Returns "0.0.0.0:80" for ":80" and "*:80", which mean all addresses of both families. Returns nothing for a text that
+// names an address. It does not check the port.
+[[nodiscard]] std::optional<std::string> as_ipv4_wildcard(std::string_view text);
 inline constexpr std::size_t kMaxAddresses = 4096;  // per service
 // "web-1.example.org:80" or the name alone. A text that looks like a mistyped IPv4 address is no host name.
 struct HostName {

@@ -86,14 +86,17 @@ bool drains_pools(const VirtualService& service) {
 }
 
 constexpr std::array kService{
-    KeyRow(used_on(Planes::any), Audience::everybody, Impact::computed,
-           plain_key({.key = "address",
-                      .type = ValueType::endpoint,
-                      .doc = "The virtual address and port that clients connect to. A service has `address`, "
-                             "`addresses` or `fwmark`. Port 0 means every port and needs `persistence`. With `routes` "
-                             "or `forward = \"proxy\"`, \"*:443\" means all addresses of both families; a service with "
-                             "one address and the same port has priority.",
-                      .example = R"("192.0.2.10:80")"})),
+    KeyRow(
+        used_on(Planes::any), Audience::everybody, Impact::computed,
+        plain_key(
+            {.key = "address",
+             .type = ValueType::endpoint,
+             .doc =
+                 "The virtual address and port that clients connect to. A service has `address`, "
+                 "`addresses` or `fwmark`. Port 0 means every port and needs `persistence`. With `routes` "
+                 "or `forward = \"proxy\"`, \":443\" or \"*:443\" means all addresses of both families; a service with "
+                 "one address and the same port has priority.",
+             .example = R"("192.0.2.10:80")"})),
     KeyRow(used_on(Planes::any), Audience::everybody, Impact::computed,
            plain_key({.key = "addresses",
                       .type = ValueType::strings,

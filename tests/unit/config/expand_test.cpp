@@ -113,6 +113,20 @@ servers = ["10.0.0.1"]
     EXPECT_EQ(parse(print_effective(config, test::kKinds), "f", test::kKinds).config, config);
 }
 
+TEST(Expand, APortAloneMeansAllAddresses) {
+    const std::string service = "[virtual_service.s]\nforward = 'proxy'\nservers = ['localhost:8001']\n";
+    const auto errors_with = [&](const std::string& address) {
+        return errors(parse(service + "address = " + address, "f", test::kKinds));
+    };
+
+    EXPECT_EQ(valid(service + "address = ':8080'"), valid(service + "addresses = ['0.0.0.0:8080', '[::]:8080']"));
+    EXPECT_EQ(valid(service + "addresses = [':80-82']"), valid(service + "addresses = ['*:80-82']"));
+    for (const auto* bad : {"':'", "'::80'", "'::1:80'", "':http'", "':65536'", "'**:80'"})
+        EXPECT_THAT(errors_with(bad), ElementsAre(HasSubstr("expected an address with port"))) << bad;
+    for (const auto* close : {"'localhost:8080'", "'8080'", "8080"})
+        EXPECT_THAT(errors_with(close), ElementsAre(HasSubstr("write \":8080\" for all addresses"))) << close;
+}
+
 TEST(Expand, RangesHaveABound) {
     EXPECT_TRUE(parse_endpoint_range("10.0.0.0-10.0.15.255:80", 4096));
     EXPECT_FALSE(parse_endpoint_range("10.0.0.0-10.0.16.0:80", 4096));

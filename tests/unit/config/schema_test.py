@@ -64,6 +64,7 @@ GOOD = ["", ROUTER, SERVICE, ROUTER + "source6 = 'fe80::1'\nadvert_interval = '1
         ROUTER + "peers = ['10.0.0.2', { address = '10.0.0.3', min_ttl = 1 }]\ntrack = ['t', { tracker = 't' }]\n",
         ROUTER + "garp_repeat = ['1s', '2s']\n[sync_group.g]\nrouters = ['r']\n[tracker.t]\nfile = '/x'\n",
         ROUTER.replace("['192.0.2.1/24']", "[]"), SERVICE + "servers = ['web-1.example.org:80', 'web2']\nresolve = 'start'\n",
+        "[virtual_service.s]\naddress = ':8080'\n",
         SERVICE + "check = 'tcp'\nsorry_server = '10.0.0.1'\n",
         SERVICE + "checks = ['ping', { kind = 'http', status = [200, '300-399'], headers = ['a'] }]\n",
         SERVICE + "check = { kind = 'http', status = '200-299' }\n",
