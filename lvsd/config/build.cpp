@@ -377,8 +377,8 @@ void build_singleton(const Entry& entry, Config& out, const ReadFile& read_file,
         RouteValues(fields, files, report).read_files(members, &(out.*member));
         settle_section(out.*member, fields, report);
     });
-    known.insert(known.end(), {"virtual_router", "virtual_service", "sync_group", "tracker", "server_template",
-                               "server_group", "service_defaults", "server_defaults", "include", "director"});
+    known.insert(known.end(), {"virtual_router", "virtual_service", "sync_group", "tracker", "server_group",
+                               "service_defaults", "include", "director"});
     if (std::ranges::find(known, std::string_view(entry.key)) != known.end()) return;
     const auto hint = hint_for_key(entry.key, known);
     report.add(entry.place, fmt::format("unknown section or key {}{}", in_quotes(entry.key), hint));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Merges several files into one value, and puts templates, groups and defaults into the servers and services that use
-// them. Copied entries keep their place, so an error in a template is reported in the template.
+// Merges several files into one value, and puts groups and defaults into the services that use them. Copied entries keep
+// their place, so an error in a group is reported in the group.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -39,10 +39,8 @@ public:
     explicit Expander(Report& report) : report_(report) {}
 
     Value run(std::vector<Value> files) {
-        for (const auto& file : files) {
-            collect(file, "server_template", templates_);
-            collect(file, "server_group", groups_);
-        }
+        for (const auto& file : files)
+            collect_groups(file);
         Value out{files.front().place, Table{}};
         for (auto& file : files)
             add_file(file, std::get<Table>(out.data));
@@ -50,54 +48,54 @@ public:
     }
 
 private:
-    void collect(const Value& file, std::string_view section, Named& into) {
-        const auto* entry = find(std::get<Table>(file.data), section);
+    // Checks the keys here, so that a group that nobody uses is checked, too.
+    void collect_groups(const Value& file) {
+        const auto* entry = find(std::get<Table>(file.data), "server_group");
         if (entry == nullptr) return;
         const auto* table = std::get_if<Table>(&entry->value.data);
-        if (table == nullptr)
-            return report_.add(entry->value.place,
-                               fmt::format("`{0}` is {1}, expected tables [{0}.NAME]", section, show(entry->value)));
-        for (const auto& each : *table) {
-            if (!std::holds_alternative<Table>(each.value.data))
-                report_.add(each.value.place, fmt::format("`{}` is {}, expected a table", each.key, show(each.value)));
-            else if (const auto [at, fresh] = into.emplace(each.key, &each.value); !fresh)
-                report_.add(each.place, fmt::format("[{}.{}] is already defined on {}; rename or remove one", section,
-                                                    each.key, report_.where(at->second->place, each.place)));
+        if (table == nullptr) {
+            report_.add(entry->value.place,
+                        fmt::format("`server_group` is {}, expected tables [server_group.NAME]", show(entry->value)));
+            return;
         }
-        if (section == "server_template") check_named(*table, section, template_keys());
-        if (section == "server_group") check_named(*table, section, group_keys());
+
+        for (const auto& each : *table) {
+            if (!std::holds_alternative<Table>(each.value.data)) {
+                report_.add(each.value.place, fmt::format("`{}` is {}, expected a table", each.key, show(each.value)));
+                continue;
+            }
+            const auto header = fmt::format("[server_group.{}]", each.key);
+            const auto [known, is_new] = groups_.emplace(each.key, &each.value);
+            if (!is_new)
+                report_.add(each.place, fmt::format("{} is already defined on {}; rename or remove one", header,
+                                                    report_.where(known->second->place, each.place)));
+            (void)read_fields(each.value, header, group_keys(), report_);
+        }
     }
 
-    // Checks the keys here, so that a template nobody uses is checked too.
-    void check_named(const Table& named, std::string_view section, std::span<const KeySpec> keys) {
-        for (const auto& each : named)
-            if (std::holds_alternative<Table>(each.value.data))
-                (void)read_fields(each.value, fmt::format("[{}.{}]", section, each.key), keys, report_);
-    }
-
-    const Value* defaults(const Value& file, std::string_view section, std::span<const KeySpec> keys) {
-        const auto* entry = find(std::get<Table>(file.data), section);
+    // Returns the table [service_defaults] of this file, or null if it has none.
+    const Value* service_defaults(const Value& file) {
+        const auto* entry = find(std::get<Table>(file.data), "service_defaults");
         if (entry == nullptr) return nullptr;
         if (std::holds_alternative<Table>(entry->value.data)) {
-            (void)read_fields(entry->value, fmt::format("[{}]", section), keys, report_);
+            (void)read_fields(entry->value, "[service_defaults]", model::service_members().keys(), report_);
             return &entry->value;
         }
-        report_.add(entry->value.place, fmt::format("`{}` is {}, expected a table", section, show(entry->value)));
+        report_.add(entry->value.place, fmt::format("`service_defaults` is {}, expected a table", show(entry->value)));
         return nullptr;
     }
 
-    // Moves the file's entries into `out`. Templates, groups and defaults are copied: other files still use them.
+    // Moves the file's entries into `out`. Groups and defaults are copied, because later services still use them.
     void add_file(Value& file, Table& out) {
-        const auto* of_services = defaults(file, "service_defaults", model::service_members().keys());
-        const auto* of_servers = defaults(file, "server_defaults", template_keys());
+        const auto* of_services = service_defaults(file);
         for (auto& entry : std::get<Table>(file.data)) {
-            if (entry.key.starts_with("server_") || entry.key == "service_defaults") {
+            if (entry.key == "server_group" || entry.key == "service_defaults") {
                 join(out, entry);
                 continue;
             }
             if (entry.key == "virtual_service" && std::holds_alternative<Table>(entry.value.data))
                 for (auto& service : std::get<Table>(entry.value.data))
-                    expand_service(service.value, of_services, of_servers);
+                    expand_service(service.value, of_services);
             join(out, std::move(entry));
         }
     }
@@ -105,9 +103,9 @@ private:
     // Sections with the same name in several files become one. Two objects with the same name are an error.
     void join(Table& out, Entry entry) {
         const auto there = std::ranges::find(out, entry.key, &Entry::key);
-        const bool per_file = entry.key == "include" || entry.key.ends_with("_defaults");
+        const bool per_file = entry.key == "include" || entry.key == "service_defaults";
         if (there == out.end()) return out.push_back(std::move(entry));
-        if (per_file || entry.key == "server_template") return;
+        if (per_file) return;
         auto* known = std::get_if<Table>(&there->value.data);
         auto* more = std::get_if<Table>(&entry.value.data);
         if (known == nullptr || more == nullptr) return;
@@ -119,35 +117,28 @@ private:
             const auto [at, fresh] = names.emplace(each.key, each.place);
             if (fresh)
                 known->push_back(std::move(each));
-            else if (entry.key != "server_group")  // collect() has reported it
+            else if (entry.key != "server_group")  // collect_groups() has reported it
                 report_.add(each.place, fmt::format("`{}` is already defined on {}; rename or remove one", each.key,
                                                     report_.where(at->second, each.place)));
         }
     }
 
-    void expand_service(Value& value, const Value* of_services, const Value* of_servers) {
+    void expand_service(Value& value, const Value* of_services) {
         auto* service = std::get_if<Table>(&value.data);
         if (service == nullptr) return;
         add_group_keys(*service, of_services);
         merge(*service, of_services);
         add_groups(*service);
-        if (of_servers != nullptr && find(*service, "added_servers") == nullptr)
-            service->push_back({"added_servers", value.place, {value.place, Table{}}});
         for (auto& entry : *service) {
             auto* routes = entry.key == "routes" ? std::get_if<List>(&entry.value.data) : nullptr;
             if (routes != nullptr)
                 for (auto& route : *routes)
-                    expand_route(route, of_servers);
-            if (entry.key == "sorry_server" || entry.key == "added_servers") expand_server(entry.value, of_servers);
-            auto* servers = entry.key == "servers" ? std::get_if<List>(&entry.value.data) : nullptr;
-            if (servers != nullptr)
-                for (auto& server : *servers)
-                    expand_server(server, of_servers);
+                    expand_route(route);
         }
     }
 
     // A route names one group, a service several.
-    void expand_route(Value& value, const Value* of_servers) {
+    void expand_route(Value& value) {
         auto* route = std::get_if<Table>(&value.data);
         if (route == nullptr) return;
         if (const auto* group = find(*route, "group");
@@ -156,11 +147,6 @@ private:
             add_groups(*route, *group, {name});
             copy_keys(*route, name, {"scheduler", "check", "checks"});
         }
-        const auto servers = std::ranges::find(*route, std::string_view("servers"), &Entry::key);
-        auto* list = servers != route->end() ? std::get_if<List>(&servers->value.data) : nullptr;
-        if (list != nullptr)
-            for (auto& server : *list)
-                expand_server(server, of_servers);
     }
 
     // Null: there is no such group.
@@ -224,24 +210,7 @@ private:
         }
     }
 
-    void expand_server(Value& value, const Value* defaults_of_file) {
-        const bool is_short = std::holds_alternative<std::string>(value.data);
-        if (is_short && defaults_of_file == nullptr) return;
-        if (is_short) value = {value.place, Table{{"address", value.place, value}}};
-        auto* server = std::get_if<Table>(&value.data);
-        if (server == nullptr) return;
-        if (const auto* name = find(*server, "template")) {
-            const auto* text = std::get_if<std::string>(&name->value.data);
-            const auto found = text != nullptr ? templates_.find(*text) : templates_.end();
-            if (text != nullptr && found == templates_.end())
-                report_.add(name->value.place, fmt::format("there is no [server_template.{}]", *text));
-            if (found != templates_.end()) merge(*server, found->second);
-        }
-        merge(*server, defaults_of_file);
-    }
-
     Report& report_;
-    Named templates_;
     Named groups_;
     std::map<std::string, std::map<std::string, Place>> names_;
 };

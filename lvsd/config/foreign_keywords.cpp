@@ -85,7 +85,7 @@ constexpr std::array kWords{
     Word{"backend", "`servers`, or [server_group.NAME]"},
     Word{"default_backend", "`servers`"},
     Word{"defaults", "[service_defaults]"},
-    Word{"default_server", "[server_defaults]"},
+    Word{"default_server", "the same key in the service, or in [service_defaults]"},
     Word{"bind", "`address` or `addresses` of a service"},
     Word{"mode", "`forward = \"proxy\"` for TCP, and `routes` for HTTP"},
     Word{"balance", "`scheduler`"},

@@ -240,12 +240,7 @@ std::string title_of(const Section& section) {
 // The keys of a section that another one describes.
 std::string keys_from(const Section& section) {
     const auto base = std::ranges::find(sections(), section.keys_of, &Section::name);
-    std::vector<KeySpec> missing;
-    for (const auto& key : base->keys)
-        if (std::ranges::find(section.keys, key.key, &KeySpec::key) == section.keys.end()) missing.push_back(key);
-    const auto owner = base->title.empty() ? title_of(*base) : fmt::format("a {}", base->name);
-    const auto without = missing.empty() ? "" : fmt::format(", without {}", names_of(missing));
-    return roff(fmt::format("The keys are those of {}{}.", owner, without)) + "\n";
+    return roff(fmt::format("The keys are those of {}.", title_of(*base))) + "\n";
 }
 
 std::string keys_of_director() {

@@ -22,6 +22,13 @@ std::size_t remoteness(std::string_view written, std::string_view key) {
     return (is_part ? 0 : 100) + 100 * edit_distance(written, key) / std::max(written.size(), key.size());
 }
 
+// Says what to write instead of a key that lvsd no longer has. Returns an empty string for any other word.
+std::string hint_for_removed_key(std::string_view written) {
+    if (written != "server_template" && written != "template" && written != "server_defaults") return {};
+    return "; write `weight` and `tier` in each server, and the other keys in the service or in [service_defaults]; "
+           "[server_group.NAME] shares servers between services";
+}
+
 }  // namespace
 
 const Entry* find(const Table& table, std::string_view key) {
@@ -58,6 +65,7 @@ std::string show(const Value& value) {
 }
 
 std::string hint_for_key(std::string_view written, std::span<const std::string_view> keys) {
+    if (auto hint = hint_for_removed_key(written); !hint.empty()) return hint;
     if (auto hint = translate(written); !hint.empty()) return hint;
     if (auto hint = suggest(written, keys, '`'); !hint.empty()) return hint;
     std::vector<std::pair<std::size_t, std::string_view>> ranked;

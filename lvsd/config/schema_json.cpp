@@ -257,10 +257,8 @@ Schema top_properties() {
     in_cluster["witness"] = object(doc_of("cluster.witness"), model::witness_members().keys());
     add_named("virtual_router", model::router_members().keys());
     add_named("virtual_service", model::service_members().keys());
-    add_named("server_template", template_keys());
     add_named("server_group", group_keys());
     add("service_defaults", model::service_members().keys());
-    add("server_defaults", template_keys());
     add_named("sync_group", model::sync_group_members().keys());
     add_named("tracker", model::tracker_members().keys());
     out["director"] = director_schema();

@@ -24,8 +24,8 @@ constexpr std::array kTop{
             .min = 0,
             .max = 64,
             .doc = "More files to read, as patterns relative to the directory of this file, in alphabetical order. An "
-                   "included file cannot include other files. `service_defaults` and `server_defaults` apply only to "
-                   "the file they are in.",
+                   "included file cannot include other files. `service_defaults` applies only to "
+                   "the file that has it.",
             .example = R"(["conf.d/*.toml"])"},
 };
 
@@ -67,16 +67,6 @@ constexpr std::array kItems{
 
 }  // namespace
 
-std::span<const KeySpec> template_keys() {
-    static const auto keys = [] {
-        const auto all = model::server_members().keys();
-        std::vector<KeySpec> out(all.begin(), all.end());
-        std::erase_if(
-            out, [](const KeySpec& key) { return key.key == "address" || key.key == "srv" || key.key == "template"; });
-        return out;
-    }();
-    return keys;
-}
 std::span<const KeySpec> group_keys() {
     return model::group_members().keys();
 }
@@ -124,14 +114,8 @@ std::span<const Section> sections() {
         Section{"announce", kAnnounceDoc, model::announce_members().keys()},
         Section{"acme", "The account at the certificate authority, for services with `acme = true`.",
                 model::acme_members().keys()},
-        Section{"server_template.NAME",
-                "Defaults for servers that name this template in `template`. A key of the server itself counts first.",
-                template_keys(), "server"},
         Section{"server_group.NAME", kGroupDoc, group_keys()},
         Section{"service_defaults", kServiceDefaultsDoc, model::service_members().keys(), "virtual_service.NAME"},
-        Section{"server_defaults",
-                "Defaults for every server in this file. A key of the server itself or of its template counts first.",
-                template_keys(), "server"},
         Section{"sync_group.NAME", "Virtual routers that become master or backup together.",
                 model::sync_group_members().keys()},
         Section{"tracker.NAME",

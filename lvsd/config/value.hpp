@@ -47,7 +47,7 @@ struct Entry {
     std::string key;
     Place place;
     Value value;
-    bool is_inherited = false;  // expand() has copied it from defaults or from a template
+    bool is_inherited = false;  // expand() has copied it from [service_defaults]
 };
 
 // Linear search. For tables with many entries, such as all services, use a loop over them.
@@ -72,7 +72,7 @@ public:
     // New messages end with this text. It does not count in the search for duplicates.
     void set_suffix(std::string suffix) { suffix_ = std::move(suffix); }
     void add(Place place, std::string message, Audience audience = Audience::admins);
-    // An error in defaults, a template or a group is found once for each user. Only `fault` identifies it.
+    // An error in defaults or in a group is found once for each user. Only `fault` identifies it.
     struct Parts {
         std::string table, fault, hint{};  // the message is all three
     };
@@ -175,7 +175,6 @@ void each_item(const Fields& owner, const KeySpec& key, std::string_view where, 
 
 // ---- the key tables (sections.cpp); most are those of lvsd/model/keys.hpp ------------------------------
 
-[[nodiscard]] std::span<const KeySpec> template_keys();  // a server's keys without `address` and `template`
 [[nodiscard]] std::span<const KeySpec> group_keys();
 [[nodiscard]] std::span<const KeySpec> top_keys();  // keys outside of tables
 
@@ -357,7 +356,7 @@ using ForeignWord = std::pair<std::string_view, std::string_view>;  // theirs, o
 [[nodiscard]] std::string translate(std::string_view word);
 // The same for a value of a key with these choices: ", did you mean "nat"?" for "masq". Otherwise as suggest().
 [[nodiscard]] std::string suggest_value(std::string_view word, std::span<const std::string_view> choices);
-// Merges the files into one value, and puts templates, groups and defaults into the servers and services that use them.
+// Merges the files into one value, and puts groups and defaults into the services that use them.
 // The main file comes first.
 [[nodiscard]] Value expand(std::vector<Value> files, Report& report);
 // "192.0.2.10-192.0.2.13:80", "[2001:db8::1]:80-82". Nothing if the text is invalid or has more than `max` endpoints.

@@ -67,7 +67,7 @@ def tables_with(number: int, place: str, setting: dict) -> dict:
         return router(**{lists[place]: [setting]})
     if "eab_key_id" in setting:
         return {place: {"eab_key_file": eab_key_file().name, **setting}}
-    is_named = place in ("tracker", "sync_group", "server_template", "server_group", "director")
+    is_named = place in ("tracker", "sync_group", "server_group", "director")
     return {f"{place}.n{number}" if is_named else place: setting}
 
 

@@ -68,7 +68,7 @@ SERVICE = "[virtual_service.s]\naddress = '192.0.2.1:80'\nservers = ['10.0.0.1']
 
 
 @pytest.mark.parametrize("text", [
-    "[server_template.t]\naddress = '10.0.0.1'\n", "[server_template.t]\ntemplate = 'u'\n", "[server_defaults]\ntemplate = 'u'\n",
+    "[server_template.t]\nweight = 2\n", "[server_defaults]\nweight = 2\n",
     "[server_group.g]\n", "[service_defaults]\nservices = 1\n", *(
         f"{SERVICE}check = {{ kind = '{kind}', {key} }}\n" for kind in ("script', command = ['/bin/x'], start = 'up", "file', path = '/x")
         for key in ("source = '10.0.0.2'", "interface = 'eth1'", "fwmark = 7"))])
@@ -81,10 +81,8 @@ def test_no_key_is_accepted_by_the_schema_alone(schema, tmp_path, text):
 
 def test_the_manual_describes_each_key_once():
     page = printed("--print-manual")
-    for section in ("[server_template.NAME]", "[service_defaults]", "[server_defaults]"):
-        (part,) = re.findall(rf'^\.SH "{re.escape(section)}"\n(.*?)^\.SH', page.replace("\\-", "-"), re.MULTILINE | re.DOTALL)
-        assert "The keys are those of " in part and ".TP" not in part
-    assert "The keys are those of a server, without \\fBaddress\\fR, \\fBsrv\\fR and \\fBtemplate\\fR." in page
+    (part,) = re.findall(r'^\.SH "\[service_defaults\]"\n(.*?)^\.SH', page, re.MULTILINE | re.DOTALL)
+    assert "The keys are those of " in part and ".TP" not in part
     kinds = page.partition(".SH \"KINDS OF CHECKS\"")[2].partition("\n.SH ")[0]
     described = re.findall(r"^\.TP\n\.B (\S+)\n(.*)$", kinds, re.MULTILINE)
     assert len(described) > 30 and len(described) == len(set(described))

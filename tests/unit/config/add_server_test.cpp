@@ -31,7 +31,7 @@ TEST(AddServer, IsTheSameAsAnEntryInTheFile) {
         {"check = 'http'\nservers = ['10.0.0.1:80', @]", ""},
         {"check = 'http'\nservers = [{ address = '10.0.0.1:80', check = 'tcp' }, @]", ""},
         {"servers = [{ address = '10.0.0.1:80', check = 'tcp' }, @]", ""},
-        {"check = 'http'\nservers = [@]\n[server_defaults]\nweight = 4\ncheck = 'tcp'", ""},
+        {"servers = [@]\n[service_defaults]\nupper_threshold = 4\ncheck = 'tcp'", ""},
         {"forward = 'proxy'\ncheck = 'tcp'\nservers = [@]", ""},
         {"check = 'tcp'\nroutes = [{ servers = [@] }, { path = '/a', servers = [@] }, { path = '/b', redirect = "
          "'https' }]",

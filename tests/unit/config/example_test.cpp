@@ -125,8 +125,7 @@ TEST(Example, OfEveryKeyInTheTables) {
                           key.key,
                           key.key == "forward"           ? "'dr'"
                           : key.key == "lower_threshold" ? "1, upper_threshold = 2"
-                                                         : key.example) +
-                  "[server_template.big]\nweight = 9\n");
+                                                         : key.example));
     }
     for (const auto& key : sections()[4].keys) {
         const std::string kind = key.key == "kind" ? "" : "kind = 'tcp', ";

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Templates, groups, defaults, ranges, and configurations of several files.
+// Groups, defaults, ranges, and configurations of several files.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <unistd.h>
@@ -44,19 +44,11 @@ protected:
     std::string folder_;
 };
 
-TEST(Expand, ATemplateFillsWhatAServerDoesNotSay) {
-    const auto config = valid(R"(
-[server_template.big]
-weight = 9
-tier = 1
-[virtual_service.s]
-address = "192.0.2.1:80"
-servers = [{ address = "10.0.0.1", template = "big" }, { address = "10.0.0.2", template = "big", weight = 3 }]
-)");
-    ASSERT_EQ(config.services.at(0).servers.size(), 2U);
-    EXPECT_EQ(config.services[0].servers[0].weight, Weight::of(9));
-    EXPECT_EQ(config.services[0].servers[0].tier, 1);
-    EXPECT_EQ(config.services[0].servers[1].weight, Weight::of(3));
+TEST(Expand, ARemovedKeySaysWhatToWrite) {
+    for (const auto* text :
+         {"[server_template.big]\nweight = 9", "[server_defaults]\nweight = 9",
+          "[virtual_service.s]\naddress = '192.0.2.1:80'\nservers = [{ address = '10.0.0.1', template = 'big' }]"})
+        EXPECT_THAT(errors(parse(text, "f", test::kKinds)), ElementsAre(HasSubstr("or in [service_defaults]")));
 }
 
 TEST(Expand, GroupsAndDefaultsOfTheFile) {
@@ -64,10 +56,9 @@ TEST(Expand, GroupsAndDefaultsOfTheFile) {
 [service_defaults]
 scheduler = "rr"
 checks = ["tcp"]
-[server_defaults]
-weight = 5
+upper_threshold = 5
 [server_group.blue]
-servers = ["10.0.0.2", { address = "10.0.0.3", weight = 1 }]
+servers = ["10.0.0.2", { address = "10.0.0.3", upper_threshold = 1 }]
 [virtual_service.s]
 address = "192.0.2.1:80"
 groups = ["blue"]
@@ -82,19 +73,17 @@ groups = ["blue"]
     EXPECT_EQ(config.services[0].scheduler, "rr");
     EXPECT_EQ(config.services[1].scheduler, "sh");
     ASSERT_EQ(config.services[0].servers.size(), 3U);
-    EXPECT_EQ(config.services[0].servers[0].weight, Weight::of(5));
-    EXPECT_EQ(config.services[0].servers[2].weight, Weight::of(1));
+    EXPECT_EQ(config.services[0].servers[0].upper_threshold, 5U);
+    EXPECT_EQ(config.services[0].servers[2].upper_threshold, 1U);
     EXPECT_EQ(config.services[0].servers[0].checks.size(), 1U);
     EXPECT_EQ(config.services[1].servers.at(0).checks.at(0).port, 81);
 }
 
 TEST(Expand, WhatIsNotThereIsSaid) {
-    EXPECT_THAT(errors(parse("[virtual_service.s]\naddress = \"192.0.2.1:80\"\ngroups = [\"x\"]\n"
-                             "servers = [{ address = \"10.0.0.1\", template = \"y\" }]\n",
-                             "f", test::kKinds)),
-                ElementsAre("f:3:11: there is no [server_group.x]", HasSubstr("there is no [server_template.y]")));
-    EXPECT_THAT(errors(parse("[server_template.t]\nwait = 1\n", "f", test::kKinds)),
-                ElementsAre(HasSubstr("f:2:1: [server_template.t] has an unknown key `wait`")));
+    EXPECT_THAT(errors(parse("[virtual_service.s]\naddress = \"192.0.2.1:80\"\ngroups = [\"x\"]\n", "f", test::kKinds)),
+                ElementsAre("f:3:11: there is no [server_group.x]"));
+    EXPECT_THAT(errors(parse("[server_group.t]\nwait = 1\nservers = []\n", "f", test::kKinds)),
+                ElementsAre(HasSubstr("f:2:1: [server_group.t] has an unknown key `wait`")));
 }
 
 TEST(Expand, AddressesAndPortsMayBeRanges) {

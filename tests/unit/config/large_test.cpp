@@ -114,7 +114,7 @@ TEST(LargeFile, MayGoOnWithAnEarlierSection) {
     const auto late = config(whole + "[virtual_service]\nlate = { fwmark = 7 }\n");
     EXPECT_EQ(late.services.back().name, "late");
     EXPECT_EQ(config("\xEF\xBB\xBF" + whole).services.size(), std::size_t{kServices});
-    EXPECT_EQ(config(whole + "[server_defaults]\nweight = 9\n").services.at(0).servers.at(1).weight.value(), 9);
+    EXPECT_EQ(config(whole + "[service_defaults]\nquorum = 9\n").services.at(0).quorum, 9U);
 }
 
 // Where a line begins with a bracket, no section need begin.

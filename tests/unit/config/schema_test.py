@@ -68,7 +68,6 @@ GOOD = ["", ROUTER, SERVICE, ROUTER + "source6 = 'fe80::1'\nadvert_interval = '1
         SERVICE + "check = 'tcp'\nsorry_server = '10.0.0.1'\n",
         SERVICE + "checks = ['ping', { kind = 'http', status = [200, '300-399'], headers = ['a'] }]\n",
         SERVICE + "check = { kind = 'http', status = '200-299' }\n",
-        "[server_template.t]\nweight = 2\ncheck = 'tcp'\n[server_defaults]\nforward = 'dr'\n",
         "[service_defaults]\nscheduler = 'rr'\n[server_group.g]\nservers = ['10.0.0.1']\n"]
 BAD = ["x = 1\n", "[globe]\n", "[global]\non_stopp = 'keep'\n", "[global]\non_stop = 'kept'\n", "[virtual_router.r]\n",
        ROUTER.replace("1\n", "0\n"), ROUTER.replace("1\n", "256\n"), ROUTER.replace("1\n", "true\n"),
@@ -83,8 +82,7 @@ BAD = ["x = 1\n", "[globe]\n", "[global]\non_stopp = 'keep'\n", "[global]\non_st
        SERVICE.replace(":80", ""), SERVICE + "scheduler_flags = ['x']\n", SERVICE + "check = 'smtp'\n",
        SERVICE + "check = { rise = 1 }\n", SERVICE + "check = { kind = 'tcp', path = '/' }\n",
        SERVICE + "check = { kind = 'http', status = 99 }\n", SERVICE + "check = { kind = 'dns' }\n",
-       "[server_template.t]\naddress = '10.0.0.1'\n", "[server_template.t]\ntemplate = 'u'\n",
-       "[server_defaults]\naddress = '10.0.0.1'\n", "[server_defaults]\ntemplate = 'u'\n", "[server_group.g]\n"]
+       "[server_template.t]\n", "[server_defaults]\n", "[server_group.g]\n"]
 
 
 def main() -> int:

@@ -102,8 +102,7 @@ TEST(Mistakes, InDefaultsAreToldOnce) {
     for (const auto* defaults :
          {"[service_defaults]\nschedular = 'rr'", "[service_defaults]\nscheduler = 'rrr'",
           "[service_defaults]\nabc = 1", "[service_defaults]\ncheck = { kind = 'http', port = 80, pth = '/' }",
-          "[service_defaults]\ncheck = 'htpp'", "[server_defaults]\nwieght = 2", "[server_defaults]\nabc = 2",
-          "[server_defaults]\nweight = -1"}) {
+          "[service_defaults]\ncheck = 'htpp'", "[service_defaults]\nupper_threshold = -1"}) {
         const auto errors = errors_of(with_services(defaults));
         EXPECT_EQ(std::ranges::count(errors, '\n'), 1) << errors;
     }
