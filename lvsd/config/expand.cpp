@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Merges several files into one value, and puts groups and defaults into the services that use them. Copied entries keep
-// their place, so an error in a group is reported in the group.
+// their place, so an error in a group is reported in the group. In a service at layer 7, `servers` becomes a route.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -32,6 +32,50 @@ void merge(Table& table, const Value* from) {
     const auto own = table;
     for (const auto& entry : *entries)
         if (!excludes(own, entry.key)) table.push_back({entry.key, entry.place, entry.value, true});
+}
+
+// Whether the service's own `servers` or `groups` are a route. `defaults` is [service_defaults], or null.
+bool has_default_route(const Table& service, const Value* defaults) {
+    const auto has_own = [&service](std::string_view key) { return find(service, key) != nullptr; };
+    const auto has = [&](std::string_view key) {
+        return has_own(key) || (defaults != nullptr && find(std::get<Table>(defaults->data), key) != nullptr);
+    };
+    if (!has_own("servers") && !has_own("groups")) return false;
+    if (has("routes") || has_own("host")) return true;
+
+    // TLS means HTTPS, unless `forward` asks for layer 4. Inherited TLS does not, because the service may be a database.
+    const auto* acme = find(service, "acme");
+    const auto* wants_acme = acme != nullptr ? std::get_if<bool>(&acme->value.data) : nullptr;
+    const bool ends_tls = has_own("certificates") || (wants_acme != nullptr && *wants_acme);
+    return ends_tls && !has("forward");
+}
+
+// Returns null if the table lacks this key, or has only inherited it.
+const Entry* find_own(const Table& table, std::string_view key) {
+    const auto* entry = find(table, key);
+    return entry != nullptr && !entry->is_inherited ? entry : nullptr;
+}
+
+void erase_key(Table& table, std::string_view key) {
+    std::erase_if(table, [key](const Entry& each) { return each.key == key; });
+}
+
+void move_own_key(Table& from, std::string_view key, Table& to) {
+    const auto* entry = find_own(from, key);
+    if (entry == nullptr) return;
+    to.push_back(*entry);
+    erase_key(from, key);
+}
+
+// Returns null if the service has no list of routes.
+List* routes_in(Table& service) {
+    const auto routes = std::ranges::find(service, std::string_view("routes"), &Entry::key);
+    return routes != service.end() ? std::get_if<List>(&routes->value.data) : nullptr;
+}
+
+bool has_sni(const Value& route) {
+    const auto* table = std::get_if<Table>(&route.data);
+    return table != nullptr && find(*table, "sni") != nullptr;
 }
 
 class Expander {
@@ -126,14 +170,66 @@ private:
     void expand_service(Value& value, const Value* of_services) {
         auto* service = std::get_if<Table>(&value.data);
         if (service == nullptr) return;
-        add_group_keys(*service, of_services);
-        merge(*service, of_services);
-        add_groups(*service);
-        for (auto& entry : *service) {
-            auto* routes = entry.key == "routes" ? std::get_if<List>(&entry.value.data) : nullptr;
-            if (routes != nullptr)
-                for (auto& route : *routes)
-                    expand_route(route);
+
+        if (has_default_route(*service, of_services)) {
+            merge(*service, of_services);
+            add_default_route(*service);
+        } else {
+            add_group_keys(*service, of_services);
+            merge(*service, of_services);
+            add_groups(*service);
+        }
+
+        if (const auto* host = find(*service, "host"))
+            report_.add(host->place,
+                        "`host` works only beside `servers` or `groups`, in a service without `routes`; "
+                        "write it there, or in a route");
+        if (auto* routes = routes_in(*service))
+            for (auto& route : *routes)
+                expand_route(route);
+    }
+
+    // Moves the service's own `servers` and `groups` into a last route, which gets what no other route takes.
+    void add_default_route(Table& service) {
+        Table route;
+        move_own_key(service, "servers", route);
+        move_own_key(service, "groups", route);
+        const auto place = route.front().place;
+        replace_groups(route, service);
+
+        // Beside other routes, one with a host would win against those with only a path, and lead around their rules.
+        if (find(service, "routes") == nullptr) {
+            move_own_key(service, "host", route);
+            service.push_back({"routes", place, {place, List{}}});
+        }
+
+        auto* routes = routes_in(service);
+        if (routes == nullptr) return;  // build() reports the error
+        if (std::ranges::any_of(*routes, has_sni)) route.push_back({"sni", place, {place, std::string("*")}});
+        routes->push_back({place, std::move(route)});
+    }
+
+    // A route has no key `groups`. So one group becomes its `group`, and several give it their servers.
+    void replace_groups(Table& route, const Table& service) {
+        const auto* entry = find(route, "groups");
+        if (entry == nullptr) return;
+        const auto groups = *entry;
+        erase_key(route, "groups");
+
+        const bool is_valid = read_value(*model::service_members().find("groups"), groups.value, report_).has_value();
+        const auto names = is_valid ? std::get<List>(groups.value.data) : List{};
+        if (names.size() != 1) {
+            check_several_groups(names);
+            add_groups(route, groups, names);
+            return;
+        }
+
+        // As in a service without routes, a key beside `groups` counts before that of the group.
+        route.push_back({"group", groups.place, names.front()});
+        const auto* group = group_named(names.front());
+        for (const auto* key : {"scheduler", "check", "checks"}) {
+            const auto* own = find_own(service, key);
+            if (own != nullptr && group != nullptr && excludes(*group, key)) route.push_back(*own);
         }
     }
 
@@ -173,6 +269,10 @@ private:
         const auto names = std::get<List>(groups->value.data);
         if (names.size() == 1)
             return copy_keys(service, names.front(), {"scheduler", "persistence", "check", "checks"});
+        check_several_groups(names);
+    }
+
+    void check_several_groups(const List& names) {
         for (const auto& name : names)
             if (const auto* group = group_named(name); group != nullptr && group->size() > 1)
                 report_.add(name.place, fmt::format("group {} has more keys than `servers`, so it must be the only one "

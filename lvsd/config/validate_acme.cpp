@@ -17,8 +17,8 @@ void check_acme_hosts(const model::Acme& acme, const ServiceDraft& draft, Report
         report.add(place, "`acme` needs `accept_terms = true` in [acme]; read the terms of the certificate authority");
     if (model::acme_hosts(acme, service).empty())
         return report.add(place,
-                          "`acme` needs a route with a `host` such as \"www.example.org\", or with a wildcard "
-                          "and `dns_hook` in [acme]");
+                          "`acme` needs a `host` such as \"www.example.org\", beside `servers` or in a route; a "
+                          "wildcard also needs `dns_hook` in [acme]");
     for (std::size_t i = 0; i < draft.routes.size() && service.certificates.empty(); ++i)
         for (const auto& host : host_patterns(service.routes[i].match))
             if (!host.empty() && !model::can_order(acme, host))

@@ -405,22 +405,33 @@ constexpr std::array kService{
              .example =
                  R"([{ host = "www.example.org", path = "/api/", servers = ["10.0.0.21:8080"] }, { servers = ["10.0.0.22:8080"] }])",
              .items = "http_route"})),
-    KeyRow(only_on(Planes::layer4).never_skipped().hint("a route without `host` can have these servers"),
-           Audience::everybody, Impact::visible,
+    KeyRow(used_on(Planes::any), Audience::everybody, Impact::visible,
+           plain_key({.key = "host",
+                      .type = ValueType::strings,
+                      .min = 1,
+                      .max = 1024,
+                      .doc = "Instead of `routes`: the service has one route, which leads the HTTP requests for these "
+                             "hosts to `servers`. `acme` gets the certificates for them.",
+                      .example = R"("www.example.org")",
+                      .may_be_single = true})),
+    // At layer 7, a service's own `groups` and `servers` become a route. So these two scopes only keep the servers of
+    // [service_defaults] away from such a service.
+    KeyRow(only_on(Planes::layer4).never_skipped(), Audience::everybody, Impact::visible,
            plain_key({.key = "groups",
                       .type = ValueType::strings,
                       .min = 0,
                       .max = 64,
                       .doc = "Names of server groups. Their servers are added to `servers`.",
                       .example = R"(["blue", "green"])"})),
-    KeyRow(only_on(Planes::layer4).hint("a route without `host` can have these servers"), Audience::everybody,
-           Impact::computed,
-           plain_key({.key = "servers",
-                      .type = ValueType::servers,
-                      .min = 0,
-                      .max = 16384,
-                      .doc = "The real servers.",
-                      .example = R"(["10.0.0.11:80", { address = "10.0.0.12:80", weight = 2 }])"})),
+    KeyRow(only_on(Planes::layer4), Audience::everybody, Impact::computed,
+           plain_key(
+               {.key = "servers",
+                .type = ValueType::servers,
+                .min = 0,
+                .max = 16384,
+                .doc = "The real servers. Beside `routes`, they are the default route, which gets the requests that no "
+                       "other route takes. Servers from [service_defaults] do not become a route.",
+                .example = R"(["10.0.0.11:80", { address = "10.0.0.12:80", weight = 2 }])"})),
     KeyRow(
         used_on(Planes::any), Audience::everybody, Impact::visible,
         plain_key(

@@ -26,8 +26,8 @@ constexpr std::array kProxy{
              .min = 1,
              .max = 64,
              .doc =
-                 "Only with `routes` or `forward = \"proxy\"`: clients speak TLS to lvsd-proxy, and the servers get "
-                 "plain HTTP or TCP. Absolute paths of PEM files, which can be patterns. Each file has a certificate, "
+                 "Clients speak TLS to lvsd-proxy. The servers get plain HTTP, or with `forward = \"proxy\"` and no "
+                 "routes plain TCP. Absolute paths of PEM files, which can be patterns. Each file has a certificate, "
                  "the rest of its chain, and the private key. The key of a.pem can also be in a.pem.key or a.key, and "
                  "that of fullchain.pem in privkey.pem. The client's server name chooses the certificate, ECDSA before "
                  "RSA if the client can use both; the first one is for clients that match none. lvsd reads a file "
@@ -37,8 +37,8 @@ constexpr std::array kProxy{
     KeyRow(only_on(Planes::http).never_skipped().no_late_binding(), Audience::everybody, Impact::visible,
            brief(member<&VirtualService::acme>(
                {.key = "acme",
-                .doc = "Only with `routes`: clients speak TLS to lvsd-proxy, and lvsd gets and renews a certificate "
-                       "for each `host` of the routes that has none in `certificates`. It needs [acme] and the program "
+                .doc = "Clients speak HTTPS to lvsd-proxy, and lvsd gets and renews a certificate for each `host` of "
+                       "the service or its routes that has none in `certificates`. It needs [acme] and the program "
                        "uacme. Unless another service has port 80 of its addresses, lvsd-proxy listens there, answers "
                        "the certificate authority and redirects clients to https.",
                 .example = "true"}))),

@@ -217,6 +217,7 @@ TEST(Example, OfEveryTrackerKey) {
 TEST(Example, OfEveryServiceKey) {
     std::map<std::string_view, std::string> company{
         {"family", "fwmark = 7\n"},
+        {"host", "address = '192.0.2.1:80'\nservers = ['10.0.0.1']\n"},
         {"fwmark", ""},
         {"address", ""},
         {"source_addresses", "address = '192.0.2.1:80'\nforward = 'fullnat'\n"},

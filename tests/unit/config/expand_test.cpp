@@ -86,6 +86,74 @@ TEST(Expand, WhatIsNotThereIsSaid) {
                 ElementsAre(HasSubstr("f:2:1: [server_group.t] has an unknown key `wait`")));
 }
 
+std::string site_with(const std::string& keys) {
+    return R"(
+acme.accept_terms = true
+server_group.blue.servers = ["10.0.1.1:80"]
+server_group.green.servers = ["10.0.2.1:80"]
+server_group.tuned = { servers = ["10.0.3.1:80"], scheduler = "lc", check = "http", persistence = "1m" }
+[virtual_service.s]
+address = "192.0.2.1:8443"
+)" + keys;
+}
+
+TEST(Expand, ServersAtLayer7AreTheDefaultRoute) {
+    struct Spellings {
+        std::string in_service, in_route;
+    };
+    const std::vector<Spellings> all_servers{
+        {"servers = ['10.0.0.1:80', 'web:80']", "servers = ['10.0.0.1:80', 'web:80']"},
+        {"servers = []", "servers = []"},
+        {"groups = ['tuned']", "group = 'tuned'"},
+        {"groups = ['blue', 'green']", "servers = ['10.0.1.1:80', '10.0.2.1:80']"},
+        {"groups = ['blue']\nservers = ['10.0.0.1:80']", "group = 'blue', servers = ['10.0.0.1:80']"}};
+    const std::vector<Spellings> all_services{
+        {"routes = [{ path = '/a/', group = 'green' }]\n", "routes = [{ path = '/a/', group = 'green' }, { "},
+        {"routes = [{ sni = 'a.org', group = 'green' }]\n",
+         "routes = [{ sni = 'a.org', group = 'green' }, { sni = '*', "},
+        {"certificates = ['/a.pem']\n", "certificates = ['/a.pem']\nroutes = [{ "},
+        {"acme = true\nhost = 'a.org'\n", "acme = true\nroutes = [{ host = 'a.org', "}};
+
+    for (const auto& service : all_services)
+        for (const auto& servers : all_servers) {
+            SCOPED_TRACE(service.in_service + servers.in_service);
+            const auto config = valid(site_with(service.in_service + servers.in_service));
+            EXPECT_EQ(config, valid(site_with(service.in_route + servers.in_route + " }]")));
+            EXPECT_EQ(config, valid(print_effective(config, test::kKinds)));
+        }
+}
+
+TEST(Expand, AFirstRouteDoesNotChangeTheCheckOfTheServers) {
+    for (const std::string routes : {"", "routes = [{ path = '/a/', respond = 403 }]"}) {
+        const auto config = valid(site_with("groups = ['tuned']\ncheck = 'tcp'\n" + routes));
+        EXPECT_EQ(config.services.at(0).servers.at(0).checks.at(0).kind, "tcp") << routes;
+    }
+}
+
+TEST(Expand, NoRouteIsMadeThatTheServiceDoesNotAskFor) {
+    const auto count_routes = [](const std::string& keys) {
+        return valid(site_with(keys)).services.at(0).routes.size();
+    };
+
+    EXPECT_EQ(count_routes("groups = ['blue']\ncertificates = ['/a.pem']\nforward = 'proxy'"), 0U);
+    EXPECT_EQ(count_routes("routes = [{ host = 'a', group = 'blue' }]\n[service_defaults]\nservers = ['web']"), 1U);
+}
+
+TEST(Expand, MistakesInTheDefaultRouteAreToldOnce) {
+    const std::pair<std::string, std::string> mistakes[] = {
+        {"groups = ['blue']\nacme = true", "`acme` needs a `host`"},
+        {"groups = ['blue']\nhost = 'a'\nroutes = [{ path = '/a/', respond = 403 }]", "`host` works only beside"},
+        {"groups = ['blue']\n[service_defaults]\nhost = 'a'", "`host` works only beside"},
+        {"groups = ['blue']\nroutes = [{ group = 'green' }]", "is for the same requests"},
+        {"groups = ['blue']\nroutes = 1", "`routes` is 1"},
+        {"groups = 'blue'\nhost = 'a'", "`groups` is \"blue\""},
+        {"groups = ['red']\nhost = 'a'", "there is no [server_group.red]"},
+        {"groups = ['blue', 'tuned']\nhost = 'a'", "must be the only one"}};
+
+    for (const auto& [keys, error] : mistakes)
+        EXPECT_THAT(errors(parse(site_with(keys), "f", test::kKinds)), ElementsAre(HasSubstr(error))) << keys;
+}
+
 TEST(Expand, AddressesAndPortsMayBeRanges) {
     const auto config = valid(R"(
 [virtual_service.s]

@@ -143,7 +143,7 @@ TEST(Routes, HaveClearErrors) {
             "`host` and routes with `sni` cannot be used together");
     refused("{ sni = 'a.org', servers = ['10.0.0.1:80'] }, " + one,
             "some routes of this service have `sni` and others have not");
-    refused(one, "`servers` and `routes` cannot be used together", "servers = ['10.0.0.9:80']");
+    refused(one, "is for the same requests", "servers = ['10.0.0.9:80']");
     refused(one, "`routes` works with `protocol = \"tcp\"` only", "protocol = 'udp'");
     refused(one, "`certificates` contains \"a.pem\", expected an absolute path", "certificates = ['a.pem']");
     refused(one, "`access_log_file` needs `access_log`", "access_log_file = '/a'");

@@ -71,7 +71,7 @@ TEST(AcmeKeys, NeedTheTermsAHostAndAWayToAnswer) {
     EXPECT_EQ(complaints(terms + "dns_hook = ['/bin/x']", "*.example.org"), "");
     EXPECT_THAT(complaints("", "a.example.org"), HasSubstr("accept_terms"));
     for (const auto* host : {"*.example.org", "192.0.2.1", "localhost"})
-        EXPECT_THAT(complaints(terms, host), HasSubstr("needs a route with a `host`"));
+        EXPECT_THAT(complaints(terms, host), HasSubstr("needs a `host`"));
     EXPECT_THAT(complaints(terms + "directory = 'http://ca.example.org'", "a.example.org"), HasSubstr("https://"));
     EXPECT_THAT(complaints(terms + "proxy = 'example.org:3128'", "a.example.org"), HasSubstr("is no URL"));
     EXPECT_THAT(complaints(terms + "eab_key_id = 'a'", "a.example.org"), HasSubstr("needs `eab_key_file`"));
