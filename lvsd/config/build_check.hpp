@@ -79,7 +79,7 @@ private:
 
     std::optional<CheckDraft> from_table(const Value& value, std::string_view where) {
         const auto name = fmt::format("check in {}", where);
-        const auto kind = find_kind(value);
+        const auto kind = find_kind(value, name);
         if (!kind) {  // only the keys that every kind has can be checked
             (void)read_fields(common_part(value), name, model::check_members().keys(), report_);
             return std::nullopt;
@@ -123,9 +123,14 @@ private:
         return fields.given(word) ? fields.place_of(word) : fields.place;
     }
 
-    std::optional<std::size_t> find_kind(const Value& value) {
+    std::optional<std::size_t> find_kind(const Value& value, const std::string& where) {
         const auto* entry = find(std::get<Table>(value.data), "kind");
-        const auto* text = entry ? std::get_if<std::string>(&entry->value.data) : nullptr;
+        if (entry == nullptr) {
+            report_.add_once(value.place, {where, " has no `kind`", hint_for_kind(std::get<Table>(value.data))});
+            return std::nullopt;
+        }
+
+        const auto* text = std::get_if<std::string>(&entry->value.data);
         if (!text) return std::nullopt;  // read_fields() reports the error
         const auto found = std::ranges::find(names_, *text);
         if (found != names_.end()) return static_cast<std::size_t>(found - names_.begin());
@@ -134,17 +139,26 @@ private:
         return std::nullopt;
     }
 
+    // A check without `kind` often has it under another key, as in `type = "http"`.
+    [[nodiscard]] std::string hint_for_kind(const Table& check) const {
+        for (const auto& entry : check) {
+            const auto* text = std::get_if<std::string>(&entry.value.data);
+            if (text != nullptr && std::ranges::count(names_, *text) != 0)
+                return fmt::format("; did you mean `kind = \"{}\"` instead of `{}`?", *text, entry.key);
+        }
+        return ", expected one of " + listed(names_, '"');
+    }
+
+    // Returns the keys that every kind has. A `kind` whose error find_kind() has reported gets a valid value.
     static Value common_part(const Value& value) {
         const auto keys = model::check_members().keys();
         Table out;
         for (const auto& entry : std::get<Table>(value.data)) {
             const bool common = std::ranges::find(keys, entry.key, &KeySpec::key) != keys.end();
             const bool reported = entry.key == "kind" && std::holds_alternative<std::string>(entry.value.data);
-            if (reported)
-                out.push_back({entry.key, entry.place, {entry.value.place, std::string("known")}});
-            else if (common)
-                out.push_back(entry);
+            if (common && !reported) out.push_back(entry);
         }
+        if (find(out, "kind") == nullptr) out.push_back({"kind", value.place, {value.place, std::string("known")}});
         return {value.place, std::move(out)};
     }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Maps keywords of keepalived, HAProxy, ldirectord and ipvsadm to ours, for hints in error messages.
+// Maps keywords of keepalived, HAProxy and other load balancers to ours, for hints in error messages.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -145,6 +145,18 @@ constexpr std::array kWords{
     Word{"usesrc", "`transparent`"},
     Word{"nbthread", "`workers` in [global]"},
     Word{"stats", "[metrics]"},
+    // nginx, Caddy and the load balancers of clouds.
+    Word{"listen", "`address` in [virtual_service.NAME]"},
+    Word{"port", "a part of `address`, or of `listen` in [metrics]"},
+    Word{"upstream", "`servers`, or [server_group.NAME]"},
+    Word{"pool", "`servers`, or [server_group.NAME]"},
+    Word{"target", "`servers`"},
+    Word{"proxy_pass", "`servers`"},
+    Word{"reverse_proxy", "`servers`"},
+    Word{"location", "`routes`"},
+    Word{"algorithm", "`scheduler`"},
+    Word{"healthcheck", "`check = { kind = \"http\" }`"},
+    Word{"tls", "`certificates` for clients, and `server_tls` for servers"},
 };
 
 // Values, in lower case.

@@ -14,12 +14,37 @@ namespace {
 
 constexpr std::size_t kMaxShown = 48;
 
-// The share of letters that differ, in percent. A key that contains the word, or is a part of it, is nearer than all others.
-std::size_t remoteness(std::string_view written, std::string_view key) {
-    written = written.substr(0, kMaxCompared);
-    key = key.substr(0, kMaxCompared);
-    const bool is_part = std::min(written.size(), key.size()) >= 3 && (key.contains(written) || written.contains(key));
-    return (is_part ? 0 : 100) + 100 * edit_distance(written, key) / std::max(written.size(), key.size());
+// Whether `part` stands at the beginning of a word of `name`, as "cert" does in "client_certificate".
+bool has_word(std::string_view name, std::string_view part) {
+    constexpr std::size_t kShortestWord = 3;
+    return part.size() >= kShortestWord && (name.starts_with(part) || name.contains(fmt::format("_{}", part)));
+}
+
+// Names the three nearest keys that have the written word in them, or are a word of it. Empty: there is none.
+std::string hint_for_related_keys(std::string_view written, std::span<const std::string_view> keys) {
+    constexpr std::size_t kMaxNamed = 3;
+    if (written.size() > kMaxCompared) return {};
+
+    std::vector<std::string_view> related;
+    for (const auto key : keys)
+        if (has_word(key, written) || has_word(written, key)) related.push_back(key);
+    if (related.empty()) return {};
+
+    std::ranges::sort(related, {},
+                      [written](std::string_view key) { return std::pair(edit_distance(key, written), key); });
+    related.resize(std::min(related.size(), kMaxNamed));
+    return "; similar keys: " + listed(related, '`');
+}
+
+// Says where a key belongs that stands one level too high, such as `weight` in a service. Empty: it is no such key.
+std::string hint_for_inner_key(std::string_view written, std::span<const std::string_view> keys) {
+    const auto has = [keys](std::string_view key) { return std::ranges::count(keys, key) != 0; };
+
+    if (has("servers") && model::server_members().find(written) != nullptr) return "; it is a key of a server";
+    if (has("check") && model::check_members().find(written) != nullptr) return "; it is a key of a check";
+    if (has("servers") && has("routes") && model::http_route_members().find(written) != nullptr)
+        return "; it is a key of a route";
+    return {};
 }
 
 // Says what to write instead of a key that lvsd no longer has. Returns an empty string for any other word.
@@ -65,17 +90,15 @@ std::string show(const Value& value) {
 }
 
 std::string hint_for_key(std::string_view written, std::span<const std::string_view> keys) {
-    if (auto hint = hint_for_removed_key(written); !hint.empty()) return hint;
-    if (auto hint = translate(written); !hint.empty()) return hint;
-    if (auto hint = suggest(written, keys, '`'); !hint.empty()) return hint;
-    std::vector<std::pair<std::size_t, std::string_view>> ranked;
-    for (const auto key : keys)
-        ranked.emplace_back(remoteness(written, key), key);
-    std::ranges::sort(ranked);
-    std::vector<std::string_view> nearest;
-    for (std::size_t i = 0; i < std::min<std::size_t>(ranked.size(), 3); ++i)
-        nearest.push_back(ranked[i].second);
-    return "; the nearest keys are " + listed(nearest, '`');
+    const auto singular = written.ends_with('s') ? written.substr(0, written.size() - 1) : written;
+
+    // The most certain hint comes first.
+    const std::array hints{hint_for_removed_key(written),     translate(written),
+                           suggest(written, keys, '`'),       translate(singular),
+                           hint_for_inner_key(written, keys), hint_for_related_keys(written, keys)};
+    for (const auto& hint : hints)
+        if (!hint.empty()) return hint;
+    return "; `man lvsd.toml` lists the keys";
 }
 
 std::string listed(std::span<const std::string_view> names, char quote) {

@@ -347,8 +347,8 @@ template <class T>
     return toml_text(to_string(value));
 }
 [[nodiscard]] std::string toml_header(std::string_view name);  // a name in a table header: bare where TOML allows it
-// The end of the message about an unknown key: our word for that of another program, or the key of a typo, or else the
-// three nearest keys.
+// Returns the end of the message about an unknown key in a table with these `keys`. It names another key only for a
+// reason, such as a typing error or the word of another program. Otherwise it points to the manual.
 [[nodiscard]] std::string hint_for_key(std::string_view written, std::span<const std::string_view> keys);
 using ForeignWord = std::pair<std::string_view, std::string_view>;  // theirs, ours
 [[nodiscard]] std::span<const ForeignWord> foreign_words();

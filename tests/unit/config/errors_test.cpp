@@ -83,31 +83,44 @@ TEST(Errors, UnknownSection) {
     EXPECT_EQ(errors_of("[virtual_servise.web]\n"),
               "1:2: unknown section or key \"virtual_servise\", did you mean `virtual_service`?\n");
     EXPECT_THAT(errors_of("[service.web]\n"),
-                HasSubstr("\"service\"; the nearest keys are `virtual_service`, `service_defaults`, `"));
+                HasSubstr("\"service\"; similar keys: `virtual_service`, `service_defaults`\n"));
 }
 
 TEST(Errors, UnknownKey) {
     EXPECT_EQ(errors_of("[global]\non_stopp = 'keep'\n"),
               "2:1: [global] has an unknown key `on_stopp`, did you mean `on_stop`?\n");
     EXPECT_EQ(errors_of("[global]\ncheck = 42\n"),
-              "2:1: [global] has an unknown key `check`; the nearest keys are `check_mark`, `checker_user`, "
+              "2:1: [global] has an unknown key `check`; similar keys: `check_mark`, `checker_user`, "
               "`checker_workers`\n");
-    EXPECT_THAT(in_service("fwmark = 1\ncert = 'a'"), HasSubstr("`cert`; the nearest keys are `certificates`, "));
+    EXPECT_THAT(in_service("fwmark = 1\ncert = 'a'"), HasSubstr("`cert`; similar keys: `certificates`, "));
     for (const auto& key : {std::string("''"), std::string(500, 'x')})
-        EXPECT_THAT(in_service("fwmark = 1\n" + key + " = 1"),
-                    testing::ContainsRegex("; the nearest keys are `[a-z0-9_]+`, `[a-z0-9_]+`, `[a-z0-9_]+`\n$"));
+        EXPECT_THAT(in_service("fwmark = 1\n" + key + " = 1"), testing::EndsWith("; `man lvsd.toml` lists the keys\n"));
     EXPECT_EQ(in_service("fwmark = 1\nservers = [{ address = '10.0.0.1', wieght = 2 }]"),
               "3:36: server in [virtual_service.s] has an unknown key `wieght`, did you mean `weight`?\n");
     EXPECT_EQ(in_check("{ kind = 'http', pth = '/' }"),
               "3:26: check in [virtual_service.s] has an unknown key `pth`, did you mean `path`?\n");
     // A key of one kind is unknown to another.
-    EXPECT_THAT(in_check("{ kind = 'tcp', path = '/' }"), HasSubstr("has an unknown key `path`; the nearest keys are"));
+    EXPECT_THAT(in_check("{ kind = 'tcp', path = '/' }"), HasSubstr("has an unknown key `path`; `man lvsd.toml`"));
+}
+
+TEST(Errors, AHintHasAReason) {
+    const std::pair<std::string, std::string> hints[] = {
+        {"listen", "is `address` in"},    {"backends", "is `servers`"},
+        {"upstreams", "is `servers`"},    {"health_check", "similar keys: `check`\n"},
+        {"weight", "a key of a server"},  {"interval", "a key of a check"},
+        {"redirect", "a key of a route"}, {"banana", "lists the keys"},
+        {"ghostly", "lists the keys"}};
+    for (const auto& [key, hint] : hints)
+        EXPECT_THAT(in_service("fwmark = 1\n" + key + " = 1"), HasSubstr(hint));
+
+    EXPECT_EQ(in_check("{ type = 'http', path = '/' }"),
+              "3:9: check in [virtual_service.s] has no `kind`; did you mean `kind = \"http\"` instead of `type`?\n");
 }
 
 TEST(Errors, NameWithADot) {
     EXPECT_THAT(errors_of("[virtual_service.a.b]\nfwmark = 1\n"),
                 testing::MatchesRegex("1:1: .virtual_service.a. needs one of `address`, `addresses` and `fwmark`\n"
-                                      "1:20: .virtual_service.a. has an unknown key `b`; the nearest keys are [^;]+; "
+                                      "1:20: .virtual_service.a. has an unknown key `b`; [^;]+; "
                                       "put a name that contains a dot in quotes\n"));
 }
 
@@ -156,8 +169,9 @@ TEST(Errors, Missing) {
               "\"[2001:db8::1]:80\", \"192.0.2.1\" or \"web.example.org:80\"\n");
     EXPECT_EQ(in_check("{ kind = 'dns' }"),
               "3:9: check in [virtual_service.s] has no `name`, expected a string of 1 to 255 characters\n");
-    EXPECT_EQ(in_check("{ port = 80 }"),
-              "3:9: check in [virtual_service.s] has no `kind`, expected a string of 1 to 32 characters\n");
+    EXPECT_EQ(
+        in_check("{ port = 80 }"),
+        "3:9: check in [virtual_service.s] has no `kind`, expected one of \"tcp\", \"http\", \"dns\", \"ping\"\n");
 }
 
 TEST(Errors, Choices) {
