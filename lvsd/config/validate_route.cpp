@@ -520,9 +520,25 @@ void warn_of_other_protocol(const ServiceDraft& draft, Report& report) {
                             found->first, found->second));
 }
 
+constexpr std::uint16_t kHttpsPort = 443;
+
+// This mistake is easy to make, because a server without a port takes that of its service. A file that has
+// `server_tls = false` means it.
+void warn_of_plain_http_to_tls_port(const ServiceDraft& draft, Report& report) {
+    const auto& service = draft.service;
+    if (!service.runs_on(Planes::http) || draft.fields.given("server_tls")) return;
+
+    for (std::size_t i = 0; i < draft.routes.size(); ++i) {
+        const auto& servers = route_servers(service, service.routes[i]);
+        if (draft.routes[i].given("server_tls") || std::ranges::count(servers, kHttpsPort, &PoolServer::port) == 0)
+            continue;
+        report.warn(draft.routes[i].place_of("servers"),
+                    "these servers get plain HTTP on port 443; write their port for HTTP, or add `server_tls = true`");
+    }
+}
+
 // A proxy in front may have ended TLS, or may use TLS for a client that does not.
 void warn_of_wrong_scheme(const ServiceDraft& draft, Report& report) {
-    constexpr std::uint16_t kHttpsPort = 443;
     const auto& service = draft.service;
     const auto* address = std::get_if<Endpoint>(&service.match);
     if (address == nullptr || address->port != kHttpsPort || draft.routes.empty() || service.runs_on(Planes::tls) ||
@@ -566,6 +582,7 @@ void validate_route_keys(const ServiceDraft& draft, Report& report) {
     }
     warn_of_other_protocol(draft, report);
     warn_of_wrong_scheme(draft, report);
+    warn_of_plain_http_to_tls_port(draft, report);
     warn_of_shadows(draft, report);
     warn_of_detours(draft, report);
     warn_of_unguarded_hosts(draft, report);

@@ -20,6 +20,7 @@
 #include "lvsd/preflight/io/host_facts.hpp"
 #include "lvsd/preflight/io/ipsec.hpp"
 #include "lvsd/preflight/io/network.hpp"
+#include "lvsd/preflight/io/ports.hpp"
 #include "lvsd/preflight/io/programs.hpp"
 #include "lvsd/preflight/preflight.hpp"
 #include "lvsd/proxy/io/certificate.hpp"
@@ -178,6 +179,10 @@ PreflightReport run_preflight(const config::Loaded& loaded, const Options& optio
         out.warnings.push_back(std::move(warning));
     if (const auto warning = preflight::ipsec_warning(here, facts)) out.warnings.push_back({path, 0, 0, *warning});
     for (auto& warning : preflight::host_warnings(here, facts, path))
+        out.warnings.push_back(std::move(warning));
+    for (auto& warning : preflight::port_warnings(here, path))
+        out.warnings.push_back(std::move(warning));
+    for (auto& warning : preflight::account_warnings(*loaded.config, path))
         out.warnings.push_back(std::move(warning));
     for (const auto& sentence : refused_writes(loaded, options.log_dir))
         out.warnings.push_back({path, 0, 0, sentence});

@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <map>
+#include <set>
 
 #include "lvsd/base/script.hpp"
 #include "lvsd/base/text.hpp"
@@ -145,6 +146,27 @@ std::vector<config::Diagnostic> program_warnings(const model::Config& config, co
     for (const auto& tracker : config.trackers)
         programs.check_tracker(tracker, user_named(tracker.user.empty() ? config.global.checker_user : tracker.user));
     return programs.take();
+}
+
+std::vector<config::Diagnostic> account_warnings(const model::Config& config, const std::string& path) {
+    std::vector<config::Diagnostic> warnings;
+    std::set<std::string> seen;
+    for (const auto& service : config.services)
+        for (const auto& account : service.may_drain) {
+            if (!seen.insert(account).second) continue;
+
+            const bool is_group = account.starts_with('@');
+            const auto name = is_group ? account.substr(1) : account;
+            const bool exists = is_group ? ::getgrnam(name.c_str()) != nullptr : ::getpwnam(name.c_str()) != nullptr;
+            if (exists) continue;
+
+            warnings.push_back(
+                {path, 0, 0,
+                 fmt::format("[virtual_service.{}]: `may_drain` names the {} {}, which this machine does "
+                             "not have; create it, or correct the name",
+                             service.name, is_group ? "group" : "user", name)});
+        }
+    return warnings;
 }
 
 }  // namespace lvs::preflight

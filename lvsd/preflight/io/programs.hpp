@@ -15,6 +15,9 @@ namespace lvs::preflight {
 // The warnings, with `path` as their file.
 [[nodiscard]] std::vector<config::Diagnostic> program_warnings(const model::Config& config, const std::string& path);
 
+// Returns a warning, with `path` as its file, for each user or group in a `may_drain` that this machine does not have.
+[[nodiscard]] std::vector<config::Diagnostic> account_warnings(const model::Config& config, const std::string& path);
+
 // Returns the name of the process to which a command sends signal 0: "haproxy" for "killall -0 haproxy". Returns an
 // empty string if the command gives no name (`kill -0 PID`), and nothing if it sends no signal 0.
 [[nodiscard]] std::optional<std::string> signalled_process(std::string_view command);

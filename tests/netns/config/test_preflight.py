@@ -3,6 +3,7 @@
 
 import json
 import os
+import socket
 
 import pytest
 
@@ -67,6 +68,21 @@ def test_a_machine_that_fits_causes_no_warning(cluster, check):
 def test_routes_need_neither_forwarding_nor_servers_of_the_service(cluster, check):
     cluster["d1"].sysctl({"net.ipv4.ip_forward": 0})
     assert check(config(cluster).replace('servers = ["10.78.0.11"]', 'routes = [{ servers = ["10.78.0.11:80"] }]')) == (0, [])
+
+
+@pytest.mark.parametrize("family, host, shown", [(socket.AF_INET, "127.0.0.1", "127.0.0.1"), (socket.AF_INET6, "::1", "[::1]")])
+def test_a_port_that_another_program_has(cluster, check, family, host, shown):
+    service = '[virtual_service.web]\naddress = "{}"\nroutes = [{{ respond = 200 }}]\n'
+    with cluster["d1"].in_namespace(lambda: socket.create_server((host, 8080), family=family)):
+        _, message, _ = only(check(service.format(":8080"))[1])
+        assert f"(process {os.getpid()}) listens on {shown}:8080" in message
+        assert check(service.format(":8081")) == (0, [])
+        assert check(service.format("127.0.0.2:8080")) == (0, [])
+
+
+def test_an_unknown_account_in_may_drain(cluster, check):
+    _, (user, group) = check(config(cluster, more='may_drain = ["root", "@root", "depoly", "@web-taem"]'))
+    assert "the user depoly" in user[1] and "the group web-taem" in group[1]
 
 
 def test_a_mistyped_interface(cluster, check):

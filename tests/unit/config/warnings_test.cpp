@@ -45,6 +45,16 @@ TEST(Warnings, AServiceWithoutServers) {
     EXPECT_EQ(of_service("routes = [{ servers = ['10.0.0.1'] }]"), "");
 }
 
+TEST(Warnings, PlainHttpToPort443) {
+    const std::string site = "[virtual_service.s]\naddress = '192.0.2.1:443'\ncertificates = ['/a.pem']\n";
+    for (const auto* keys : {"servers = ['web']", "routes = [{ servers = ['10.0.0.1:80', '10.0.0.2:443'] }]"})
+        EXPECT_THAT(warnings_of(site + keys), HasSubstr("get plain HTTP on port 443")) << keys;
+    for (const auto* keys : {"servers = ['web:80']", "servers = ['web']\nserver_tls = true",
+                             "routes = [{ servers = ['web'], server_tls = false }]"})
+        EXPECT_EQ(warnings_of(site + keys), "") << keys;
+    EXPECT_EQ(of_service("routes = [{ sni = '*', servers = ['web:443'] }]"), "");
+}
+
 TEST(Warnings, AddressesThatNoHostHas) {
     EXPECT_THAT(of_address("192.0.2.0/24"), HasSubstr("4:14: 192.0.2.0/24 is the first address of this network"));
     EXPECT_THAT(of_address("192.0.2.255/24"), HasSubstr("192.0.2.255/24 is the broadcast address of this network"));

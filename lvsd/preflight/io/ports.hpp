@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Finds other programs on the ports that lvsd-proxy needs. It searches /proc, so the running daemon does not call this.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "lvsd/config/config.hpp"
+
+namespace lvs::preflight {
+
+// Returns a warning, with `path` as its file, for each service of lvsd-proxy on whose port another program listens.
+//
+// The sockets of a running lvsd do not count, because an operator checks a file before a reload. Neither do those whose
+// process the caller may not inspect, so only root sees the programs of other users.
+[[nodiscard]] std::vector<config::Diagnostic> port_warnings(const model::Config& config, const std::string& path);
+
+}  // namespace lvs::preflight
