@@ -70,7 +70,7 @@ def lvsd(folder, count, interval, port):
     text = ""
     for service in range(SERVICES):
         servers = ", ".join(f'"{server(number)}:{port}"' for number in range(service, count, SERVICES))
-        text += (f'[virtual_service.s{service}]\naddress = "198.51.100.1:{1000 + service}"\nservers = [{servers}]\n'
+        text += (f'[virtual_service.s{service}]\naddress = "198.51.100.1:{1000 + service}"\nforward = "nat"\nservers = [{servers}]\n'
                  f'check = {{ kind = "tcp", interval = "{interval}s", timeout = "3s" }}\n')
     path = folder / "lvsd.toml"
     path.write_text(text)

@@ -44,7 +44,7 @@ def lvsd_file(services, servers, weight=1):
         rows = [f'"{server(i, n)}:80"' for n in range(servers)]
         if i == 0:
             rows[0] = f'{{ address = {rows[0]}, weight = {weight} }}'
-        out.append(f'[virtual_service.s{i}]\naddress = "{vip(i)}:80"\nscheduler = "wlc"\nservers = [{", ".join(rows)}]\n')
+        out.append(f'[virtual_service.s{i}]\naddress = "{vip(i)}:80"\nforward = "nat"\nscheduler = "wlc"\nservers = [{", ".join(rows)}]\n')
     return "".join(out)
 
 

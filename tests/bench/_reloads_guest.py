@@ -28,6 +28,7 @@ def config(cluster, number: int) -> str:
     more = f"""
 [virtual_service.other]
 address = "{CLUSTER.vip}:8080"
+forward = "nat"
 servers = ["{s2}"]
 """ if number % VARIANTS == 3 else ""
     return f"""

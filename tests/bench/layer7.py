@@ -93,6 +93,7 @@ routes = [{{ host = "{host}", path = "/api/", servers = ["{server}:80"] }}, {{ s
 LATE = "".join(f'''[virtual_service.once{port}]
 address = "{DIRECTOR}:80{port}"
 late_binding = "on"
+forward = "nat"
 routes = [{{ host = "{HOST}", servers = ["{SERVER}:{port}"] }}]
 ''' for port in (80, 81, 82))
 # The server's port, the path, and the number of requests.

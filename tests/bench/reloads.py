@@ -30,6 +30,7 @@ def service(number: int) -> str:
 max_removed_percent = 100
 [virtual_service.s]
 address = "192.0.2.{1 + number % 2}:80"
+forward = "nat"
 servers = ["10.9.0.1:80", "10.9.0.{2 + number % 3}:80"]
 """
 

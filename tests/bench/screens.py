@@ -36,7 +36,7 @@ def first_screen(director, command: str, last_words: str) -> tuple[float, float]
 def run(ctx) -> list[dict]:
     rows = []
     for count in (1000, 10_000):
-        services = "".join(f'[virtual_service.s{n}]\naddress = "{VIP}:{1000 + n}"\n'
+        services = "".join(f'[virtual_service.s{n}]\naddress = "{VIP}:{1000 + n}"\nforward = "nat"\n'
                            f'servers = {[f"10.{n // 250}.{n % 250}.{host}:80" for host in range(1, 6)]}\n' for n in range(count))
         with Cluster(DIRECTORS) as cluster:
             director = Director(cluster["d1"], config(150, interval="1s", more=services)).start("--log-level", "error")

@@ -23,9 +23,9 @@ def run(ctx):
 
 
 def config(services: int) -> str:
-    text = ('[virtual_service.checked]\naddress = "198.19.0.1:80"\nservers = [{ address = "127.0.0.2:80", weight = 100 }]\n'
+    text = ('[virtual_service.checked]\naddress = "198.19.0.1:80"\nforward = "nat"\nservers = [{ address = "127.0.0.2:80", weight = 100 }]\n'
             f'check = {{ kind = "agent", address = "127.0.0.1", port = {PORT}, interval = "2100ms", timeout = "2s" }}\n')
-    return text + "".join(f'[virtual_service.s{i}]\naddress = "198.18.{i >> 8}.{i & 255}:80"\nservers = ["10.1.{i >> 8}.{i & 255}:80"]\n'
+    return text + "".join(f'[virtual_service.s{i}]\naddress = "198.18.{i >> 8}.{i & 255}:80"\nforward = "nat"\nservers = ["10.1.{i >> 8}.{i & 255}:80"]\n'
                           for i in range(1, services))
 
 

@@ -41,6 +41,7 @@ addresses = ["{topology_.vip}/24"{more}]
 
 [virtual_service.web]
 address = "{topology_.vip}:80"
+forward = "nat"
 router = "web"
 active = "master"
 servers = [{servers}]

@@ -15,6 +15,7 @@ NAT = topology.nat(directors=2, servers=2)
 HELLOS = {path.stem: [bytes.fromhex(line) for line in path.read_text().split()]
           for path in sorted((TESTS / "unit/proxy/hello").glob("*.hex"))}
 CLOSED, DROPPED, OWN = 444, 445, 446  # ports: nobody listens; a firewall drops packets; a server on the director
+WITH_NAT = 'late_binding = "on"\nforward = "nat"'
 
 
 def hello(name: str) -> bytes:
@@ -26,7 +27,8 @@ def end(address: str, port: int) -> str:
     return f"[{address}]:{port}" if ":" in address else f"{address}:{port}"
 
 
-def config(more: str = "", priority: int = 150) -> str:
+def config(tls4: str = WITH_NAT, priority: int = 150) -> str:
+    """`tls4` has the keys that choose the method of the service with that name."""
     def service(version: int, vip: str) -> str:
         s1, s2, own = (NAT.named(name).address(version) for name in ("s1", "s2", "d1"))
         routes = {"www": [end(s1, 443)], "two": [end(s2, 443)], "own": [end(own, OWN)], "lop": [end("127.0.0.1" if version == 4 else "::1", OWN)],
@@ -35,7 +37,7 @@ def config(more: str = "", priority: int = 150) -> str:
         return f'[virtual_service.tls{version}]\naddress = "{end(vip, 443)}"\nroutes = [{listed}]\n'
 
     s1, s2 = (end(NAT.named(name).address(), 443) for name in ("s1", "s2"))
-    return f"""{service(6, NAT.vip6)}
+    return f"""{service(6, NAT.vip6)}{WITH_NAT}
 [virtual_router.web]
 interface = "eth0"
 vrid = 51
@@ -44,10 +46,10 @@ advert_interval = "500ms"
 addresses = ["{NAT.vip}/24", "{NAT.vip6}/64", "{NAT.gateway}/24 dev eth1", "{NAT.gateway6}/64 dev eth1"]
 [virtual_service.web]
 address = "{NAT.vip}:80"
-late_binding = "on"
+{WITH_NAT}
 access_log = "text"
 routes = [{{ servers = ["{s1}"] }}, {{ path = "/two/", servers = ["{s2}"] }}, {{ path = "/old", redirect = "https" }}]
-{service(4, NAT.vip)}{more}
+{service(4, NAT.vip)}{tls4}
 """
 
 

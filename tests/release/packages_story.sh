@@ -60,6 +60,7 @@ virtual_router.web = { interface = "eth7", vrid = 51, addresses = ["192.0.2.10/2
 global.restart_lease = "10m" # this machine gives way to others, so a restart can take longer than the default
 [virtual_service.web]
 address = "192.0.2.10:80"
+forward = "nat"
 servers = ["192.0.2.1:8080"]
 check = { kind = "tcp", interval = "1s", timeout = "500ms" }
 CONFIG

@@ -49,6 +49,7 @@ servers = ["10.77.0.11", "10.77.0.12"]
 check = {{ kind = "http", interval = "5s", timeout = "4s" }}
 [virtual_service.nat]
 address = "{NAT_VIP}:80"
+forward = "nat"
 passive_check = true
 servers = ["10.78.0.13", "10.78.0.14"]
 check = {{ kind = "tcp", interval = "5s", timeout = "4s" }}
@@ -58,6 +59,7 @@ forward = "dr"
 servers = ["10.77.0.11", "10.77.0.12"]
 [virtual_service.long-nat]
 address = "{NAT_VIP}:{streams.PORT}"
+forward = "nat"
 servers = ["10.78.0.13", "10.78.0.14"]
 [virtual_service.site]
 address = "{ROUTE_END}"

@@ -90,7 +90,7 @@ class Server:
 
     def service(self, timeout: str) -> str:
         port = self.listener.getsockname()[1]
-        return (f'[virtual_service.s{port}]\naddress = "198.51.100.1:{port}"\nservers = ["127.0.0.1:{port}"]\n'
+        return (f'[virtual_service.s{port}]\naddress = "198.51.100.1:{port}"\nforward = "nat"\nservers = ["127.0.0.1:{port}"]\n'
                 f'check = {{ kind = "{self.protocol.kind}", {self.protocol.keys} proxy_protocol = "{self.header}", '
                 f'interval = "24h", timeout = "{timeout}" }}\n')
 

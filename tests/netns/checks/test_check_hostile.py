@@ -54,6 +54,7 @@ def test_each_ends_in_a_verdict_and_in_little_memory(make_cluster):
         texts[manner] += "".join(f"""
 [virtual_service.{manner}-{name}-{number}]
 address = "198.51.100.1:{100 * place + number + 1}"
+forward = "nat"
 servers = ["{server.address()}:{FIRST_PORT + place}"]
 check = {{ {check}, interval = "{1000 + number}ms", timeout = "1s", rise = 1, fall = 1 }}
 """ for number in range(OF_EACH[manner]))
@@ -98,6 +99,7 @@ def test_memory_that_silent_servers_took_is_given_back(make_cluster):
         return "[global]\nmax_removed_percent = 100\n" + "".join(f"""
 [virtual_service.s{number}]
 address = "198.51.100.1:{number + 1}"
+forward = "nat"
 servers = ["{server.address()}:{FIRST_PORT}"]
 check = {{ kind = "https", verify = false, interval = "{4000 + number}ms", timeout = "3900ms", fall = 1 }}
 """ for number in range(count))

@@ -24,7 +24,7 @@ folder, cluster, SECRET = roles.folder, roles.cluster, roles.SECRET
 
 def config(server: str, common: str, timeout: str = "10s", **checks) -> str:
     """A service for each check."""
-    return "".join(f'[virtual_service.{name}]\naddress = "198.51.100.{number}:{server.split(":")[1]}"\nservers = ["{server}"]\n'
+    return "".join(f'[virtual_service.{name}]\naddress = "198.51.100.{number}:{server.split(":")[1]}"\nforward = "nat"\nservers = ["{server}"]\n'
                    f'check = {{ {common}, interval = "300ms", timeout = "{timeout}"{", " if keys else ""}{keys} }}\n'
                    for number, (name, keys) in enumerate(checks.items(), 1))
 

@@ -158,7 +158,7 @@ def test_checks_and_suggested_commands_send_the_same(cluster):
               83: 'kind = "tcp", send = "token", expect = "other", proxy_protocol = "v2"',
               84: 'kind = "tls", server_name = "example.org", proxy_protocol = "v2"'}
     seen = {port: first_segments(cluster["s1"], port) for port in (*checks, 85, 86)}
-    text = "".join(f'[virtual_service.s{port}]\naddress = "198.51.100.1:{port}"\nservers = ["10.77.0.11"]\n'
+    text = "".join(f'[virtual_service.s{port}]\naddress = "198.51.100.1:{port}"\nforward = "nat"\nservers = ["10.77.0.11"]\n'
                    f'check = {{ {check}, interval = "1d", timeout = "10s" }}\n' for port, check in checks.items())
     text += ('[virtual_service.routes]\naddress = "10.77.0.2:85"\nproxy_protocol = "v2"\nroutes = [{ servers = ["10.77.0.11"] }]\n'
              'checks = [{ kind = "tcp", close = "fin" }, { kind = "http", port = 86, status = 404 }]\n')

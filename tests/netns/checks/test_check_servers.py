@@ -35,7 +35,7 @@ def folder():
 
 
 def check(name, kind, port, address, more=""):
-    return (f'[virtual_service.{name}]\naddress = "198.51.100.1:{port}"\nservers = ["{address}:{port}"]\n'
+    return (f'[virtual_service.{name}]\naddress = "198.51.100.1:{port}"\nforward = "nat"\nservers = ["{address}:{port}"]\n'
             f'check = {{ kind = "{kind}", interval = "1s", timeout = "1s"{more} }}\n')
 
 
@@ -98,7 +98,7 @@ def test_openssh_refuses_only_the_checks_that_are_warned_of(folder, make_cluster
     for port, (name, (server, interval, settings)) in enumerate(cases.items(), 1):
         (folder / name).mkdir()
         running[name] = _servers.ssh(cluster[server], folder / name, settings)
-        text += (f'[virtual_service.{name}]\naddress = "198.51.100.1:{port}"\nservers = ["{cluster[server].address()}:22"]\n'
+        text += (f'[virtual_service.{name}]\naddress = "198.51.100.1:{port}"\nforward = "nat"\nservers = ["{cluster[server].address()}:22"]\n'
                  f'check = {{ kind = "ssh", interval = "{interval}", timeout = "10s" }}\n')
     wait_for(lambda: all("Server listening" in process.output() for process in running.values()), 30, "sshd listens")
     director = Director(node, text)

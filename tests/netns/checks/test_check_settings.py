@@ -47,6 +47,7 @@ def service(name, number, check, address):
     return f"""
 [virtual_service.{name}]
 address = "198.51.100.1:{number}"
+forward = "nat"
 servers = [{{ address = "{address}:7000", weight = 100 }}]
 check = {{ {keys}{check} }}
 """
@@ -112,10 +113,12 @@ def test_checks_come_faster_while_a_server_is_on_its_way(cluster, listener):
     text = f"""
 [virtual_service.slow]
 address = "198.51.100.1:1"
+forward = "nat"
 servers = ["{target}:7000"]
 check = {{ {keys}, start = "down" }}
 [virtual_service.assumed]
 address = "198.51.100.1:2"
+forward = "nat"
 servers = ["{target}:7001"]
 check = {{ kind = "tcp", interval = "1h", fast_interval = "100ms", fall = 3, start = "up" }}
 """

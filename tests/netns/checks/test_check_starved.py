@@ -29,6 +29,7 @@ class Site:
         self.director = Director(cluster["d1"], "".join(f"""
 [virtual_service.s{number}]
 address = "198.51.100.1:{number}"
+forward = "nat"
 servers = ["{cluster["s1"].address()}:7000"]
 check = {{ kind = "http", path = "/{number}", interval = "100ms", timeout = "{TIMEOUT * 1000:.0f}ms", rise = 1, fall = 2 }}
 """ for number in range(1, count + 1))).start()

@@ -172,6 +172,7 @@ def configuration(address, folder):
         text += f"""
 [virtual_service.{name}]
 address = "198.51.100.1:{number}"
+forward = "nat"
 servers = ["{address}:{port}"]
 check = {{ {check.format(dir=folder)}, interval = "2s", timeout = "10s", rise = 1, fall = 1 }}
 """
@@ -227,6 +228,7 @@ def test_a_server_shows_the_present_reason(make_cluster):
     director = Director(cluster["d1"], f"""
 [virtual_service.web]
 address = "198.51.100.1:80"
+forward = "nat"
 servers = ["{server.address()}:80"]
 check = {{ kind = "http", path = "/missing", interval = "500ms", timeout = "10s", rise = 1, fall = 1 }}
 """).start()
@@ -246,7 +248,7 @@ def test_files_that_cannot_be_used_are_named_with_their_place(make_cluster, tmp_
     config = tmp_path / "lvsd.toml"
 
     def verdict(keys):
-        config.write_text(f'[virtual_service.web]\naddress = "198.51.100.1:80"\nservers = ["192.0.2.1:443"]\n'
+        config.write_text(f'[virtual_service.web]\naddress = "198.51.100.1:80"\nforward = "nat"\nservers = ["192.0.2.1:443"]\n'
                           f'check = {{ kind = "https", {keys} }}\n')
         done = node.run(["lvsd", "--check", "--config", config], check=False)
         return done.returncode, done.stdout + done.stderr
@@ -266,6 +268,7 @@ def test_the_settings_of_the_manual_leave_no_traceback_in_pythons_server(make_cl
     Director(cluster["d1"], f"""
 [virtual_service.web]
 address = "{ONE_OF_EACH.vip}:80"
+forward = "nat"
 servers = ["{cluster["s1"].address()}:8000"]
 checks = [{{ kind = "tcp", close = "fin", interval = "200ms", timeout = "10s" }},
           {{ kind = "http", interval = "200ms", timeout = "10s" }}]

@@ -30,6 +30,7 @@ def services():
                       f'addresses = ["VIP:9000", "VIP:{port - 1}-{port + 1}"]\n{SERVERS}'):
             yield f"{place}\n{method}", danger if hides else None
 
+    yield f'address = "VIP:25"\n{SERVERS}', "open relay"
     yield f'address = "VIP:2525"\nforward = "proxy"\ncheck = "smtp"\n{SERVERS}', "`proxy_protocol`"
     yield f'address = "VIP:53"\nprotocol = "udp"\nforward = "fullnat"\n{SERVERS}', "`forward`"
     yield f'address = "VIP:25"\nprotocol = "udp"\nforward = "fullnat"\n{SERVERS}', None

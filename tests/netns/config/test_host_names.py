@@ -40,7 +40,7 @@ def node(make_cluster):
 
 def service(name, *hosts, address=f"{DIRECTOR.vip}:80"):
     servers = ", ".join(f'"{host}:80"' for host in hosts)
-    return f'[virtual_service.{name}]\naddress = "{address}"\ndrain_timeout = "0s"\nservers = [{servers}]\n'
+    return f'[virtual_service.{name}]\naddress = "{address}"\nforward = "nat"\ndrain_timeout = "0s"\nservers = [{servers}]\n'
 
 
 def start_unbound(node, records=()):

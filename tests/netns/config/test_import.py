@@ -186,7 +186,7 @@ def test_a_server_with_a_host_name(cluster):
     """It is looked up in another process, and the checks ask the address."""
     d1 = cluster["d1"]
     router = f'[virtual_router.r]\ninterface = "eth0"\nvrid = 7\nadvert_interval = "250ms"\naddresses = ["{VIP}/24"]\n'
-    director = Director(d1, router + f'[virtual_service.s]\naddress = "{VIP}:80"\nresolve = "follow"\n'
+    director = Director(d1, router + f'[virtual_service.s]\naddress = "{VIP}:80"\nforward = "nat"\nresolve = "follow"\n'
                         'servers = ["localhost:9", "no-such-name.invalid:9"]\ncheck = "tcp"\n').start()
     director.wait_routers("master")
     wait_for(lambda: director.servers("s") == {"127.0.0.1:9": "down"}, 20, "the name has its address")
@@ -196,7 +196,7 @@ def test_a_server_with_a_host_name(cluster):
 def test_a_host_name_keeps_its_last_good_answer(cluster):
     """lvsd gets a file of hosts of its own. A reload asks at once; otherwise lvsd asks every 30 s."""
     d1 = cluster["d1"]
-    text = f'[virtual_service.s]\naddress = "{VIP}:80"\nresolve = "follow"\nservers = ["web.invalid:9"]\ncheck = "tcp"\n'
+    text = f'[virtual_service.s]\naddress = "{VIP}:80"\nforward = "nat"\nresolve = "follow"\nservers = ["web.invalid:9"]\ncheck = "tcp"\n'
     director = Director(d1, text).start(hosts="127.0.0.2 web.invalid\n")
     director.wait_servers("s", {"127.0.0.2:9": "down"})
     director.hosts.write_text("127.0.0.3 web.invalid\n")

@@ -16,10 +16,10 @@ def cluster(make_cluster):
     return make_cluster(topology.nat(directors=2, servers=1, clients=1))
 
 
-def config(cluster, servers=("10.78.0.11:80",), more="", priority=100):
+def config(cluster, servers=("10.78.0.11:80",), more="", priority=100, forward="nat"):
     vip = cluster.topology.vip
     return (f'[virtual_router.web]\ninterface = "eth0"\nvrid = 51\nadvert_interval = "200ms"\npriority = {priority}\n'
-            f'addresses = ["{vip}/24"]\n[virtual_service.web]\naddress = "{vip}:80"\nservers = {json.dumps(servers)}\n{more}\n')
+            f'addresses = ["{vip}/24"]\n[virtual_service.web]\naddress = "{vip}:80"\nservers = {json.dumps(servers)}\nforward = "{forward}"\n{more}\n')
 
 
 def check(cluster, **settings) -> tuple[list, list]:
@@ -36,7 +36,7 @@ def test_dockers_forward_chain_is_refused_until_it_accepts_the_servers(cluster):
     firewalls.like_docker(cluster["d1"], 8080)
     [error], [] = check(cluster)
     assert "chain ip filter FORWARD" in error["message"] and error["line"] == 7
-    assert check(cluster, more='forward = "dr"') == check(cluster, more='forward = "proxy"') == ([], [])
+    assert check(cluster, forward="dr") == check(cluster, forward="proxy") == ([], [])
     [], [_] = check(cluster, more='protocol = "udp"')  # it may need no responses
     cluster["d1"].run(error["command"].replace("iptables", "iptables-nft").split())
     assert check(cluster) == ([], [])
@@ -66,17 +66,17 @@ def test_only_untracked_clients_escape_a_port_forward(cluster, untracked, errors
     ("nat", "input priority 0; ct state established accept; tcp flags syn accept; meta l4proto tcp drop")])
 def test_a_chain_that_lets_checks_pass_and_stops_ipvs(cluster, forward, chain):
     cluster["d1"].run(["nft", f"table inet t {{ chain c {{ type filter hook {chain}; }}; }}"])
-    assert not check(cluster, more='forward = "proxy"')[0]
-    [error], _ = check(cluster, more=f'forward = "{forward}"')
+    assert not check(cluster, forward="proxy")[0]
+    [error], _ = check(cluster, forward=forward)
     assert "chain inet t c" in error["message"]
     cluster["d1"].run(error["command"].split())
-    assert not check(cluster, more=f'forward = "{forward}"')[0]
+    assert not check(cluster, forward=forward)[0]
 
 
 @pytest.mark.parametrize("name", firewalls.NAMES)
 def test_an_ordinary_firewall_is_no_obstacle(cluster, name):
     cluster["d1"].in_namespace(lambda: firewalls.load(name, servers="10.78.0.0/24"))
-    assert not check(cluster, more='forward = "dr"')[0]
+    assert not check(cluster, forward="dr")[0]
     assert bool(check(cluster)[0]) == (name == "firewalld"), "only that one drops invalid responses first"
 
 
@@ -104,7 +104,7 @@ def test_nat_warns_if_only_a_rule_for_the_vip_leads_to_the_clients(cluster, has_
     d1.run(["sh", "-ec", f"ip rule add from {vip} lookup 7; ip route add default via 10.77.0.254 table 7"])
     [], [warning] = check(cluster)
     assert "only policy routing leads to remote clients" in warning["message"]
-    assert check(cluster, more='forward = "dr"') == check(cluster, more='forward = "proxy"') == ([], [])
+    assert check(cluster, forward="dr") == check(cluster, forward="proxy") == ([], [])
     d1.run("ip rule add from 10.78.0.0/24 lookup 7".split())
     assert check(cluster) == ([], []), "the responses have a rule, too"
     d1.run("ip rule del from 10.78.0.0/24 lookup 7".split())
@@ -114,10 +114,10 @@ def test_nat_warns_if_only_a_rule_for_the_vip_leads_to_the_clients(cluster, has_
 
 def test_a_master_whose_port_a_container_takes_gives_way(cluster):
     cluster["s1"].serve("web", "0.0.0.0:80")
-    more = 'forward = "proxy"\ncheck = { kind = "tcp" }'
-    first = Director(cluster["d1"], config(cluster, more=more, priority=150)).start()
+    more = 'check = { kind = "tcp" }'
+    first = Director(cluster["d1"], config(cluster, forward="proxy", more=more, priority=150)).start()
     first.wait_routers("master")
-    second = Director(cluster["d2"], config(cluster, more=more)).start()
+    second = Director(cluster["d2"], config(cluster, forward="proxy", more=more)).start()
     second.wait_routers("backup")
     firewalls.like_docker(cluster["d1"], 80)
     wait_for(lambda: "ip nat DOCKER" in first.evidence("no-answers"), 60, "the alert names the rule")
@@ -134,7 +134,7 @@ def test_a_large_firewall_that_is_mended_ends_the_alert_soon(cluster):
     many = "".join(f"ip saddr 198.18.{n >> 8}.{n & 255} tcp dport 22 accept\n" for n in range(10000))
     rules.write_text(f"table ip t {{ chain c {{ type nat hook prerouting priority dstnat; {many} tcp dport 80 dnat to 10.78.0.99; }}; }}\n")
     d1.run(["nft", "-f", rules])
-    director = Director(d1, config(cluster, more='forward = "proxy"')).start()
+    director = Director(d1, config(cluster, forward="proxy")).start()
     wait_for(lambda: director.evidence("no-answers"), 60, "the alert")
     d1.run(["nft", "flush", "ruleset"])
     wait_for(lambda: not director.evidence("no-answers"), 20, "its end")

@@ -22,7 +22,7 @@ table inet filter {
 """
 
 
-def config(cluster, interface="eth0", more=""):
+def config(cluster, interface="eth0", more="", forward="nat"):
     return f"""
 [virtual_router.web]
 interface = "{interface}"
@@ -31,6 +31,7 @@ addresses = ["{cluster.topology.vip}/24"]
 
 [virtual_service.web]
 address = "{cluster.topology.vip}:80"
+forward = "{forward}"
 servers = ["10.78.0.11"]
 {more}"""
 
@@ -67,7 +68,7 @@ def test_a_machine_that_fits_causes_no_warning(cluster, check):
 
 def test_routes_need_neither_forwarding_nor_servers_of_the_service(cluster, check):
     cluster["d1"].sysctl({"net.ipv4.ip_forward": 0})
-    assert check(config(cluster).replace('servers = ["10.78.0.11"]', 'routes = [{ servers = ["10.78.0.11:80"] }]')) == (0, [])
+    assert check(config(cluster).replace('forward = "nat"\nservers = ["10.78.0.11"]', 'routes = [{ servers = ["10.78.0.11:80"] }]')) == (0, [])
 
 
 @pytest.mark.parametrize("family, host, shown", [(socket.AF_INET, "127.0.0.1", "127.0.0.1"), (socket.AF_INET6, "::1", "[::1]")])
@@ -93,20 +94,20 @@ def test_a_mistyped_interface(cluster, check):
 
 
 def test_a_service_on_an_address_that_nobody_has(cluster, check):
-    other = '[virtual_service.other]\naddress = "10.77.0.101:80"\nservers = ["10.78.0.11"]\n'
+    other = '[virtual_service.other]\naddress = "10.77.0.101:80"\nforward = "nat"\nservers = ["10.78.0.11"]\n'
     line, message, _ = only(check(config(cluster, more=other))[1])
-    assert line == 10 and "no virtual router and no interface has 10.77.0.101" in message
+    assert line == 11 and "no virtual router and no interface has 10.77.0.101" in message
     cluster["d1"].run(["ip", "route", "add", "local", "10.77.0.101/32", "dev", "lo"])
     assert check(config(cluster, more=other)) == (0, [])
 
 
 @pytest.mark.parametrize("count", [300, pytest.param(10_000, marks=pytest.mark.full)])
 def test_a_warning_for_each_of_many_services(check, count):
-    text = "".join(f'[virtual_service.s{n}]\naddress = "198.18.{n >> 8}.{n & 255}:80"\nservers = ["127.0.0.1"]\n' for n in range(count))
+    text = "".join(f'[virtual_service.s{n}]\naddress = "198.18.{n >> 8}.{n & 255}:80"\nforward = "nat"\nservers = ["127.0.0.1"]\n' for n in range(count))
     before = os.times().children_user
     warnings = check(text)[1]
     assert os.times().children_user - before < 2, "seconds of the processor; a search of the file for each warning takes more"
-    assert [line for line, message, _ in warnings if "no interface has" in message] == list(range(1, 3 * count, 3))
+    assert [line for line, message, _ in warnings if "no interface has" in message] == list(range(1, 4 * count, 4))
 
 
 def mend(cluster, command):
@@ -156,12 +157,12 @@ def test_a_firewall_that_drops_what_tracking_cannot_follow(cluster, check):
     d1 = cluster["d1"]
     d1.run(["nft", "table inet filter { chain input { type filter hook input priority filter; ct state invalid drop; }; }"])
     assert check(config(cluster)) == (0, [])
-    assert 'With "dr" and "tun"' in only(check(config(cluster, more='forward = "dr"'))[1])[1]
+    assert 'With "dr" and "tun"' in only(check(config(cluster, forward="dr"))[1])[1]
     d1.sysctl({"net.netfilter.nf_conntrack_tcp_loose": 0})
     _, message, command = only(check(config(cluster))[1])
     assert "connections that began at another director" in message
     mend(cluster, command)
-    assert check(config(cluster)) == check(config(cluster, more='forward = "dr"')) == (0, [])
+    assert check(config(cluster)) == check(config(cluster, forward="dr")) == (0, [])
 
 
 def test_a_forward_chain_is_judged_for_the_responses_of_the_servers(cluster, check):
@@ -176,7 +177,7 @@ def test_a_forward_chain_is_judged_for_the_responses_of_the_servers(cluster, che
 
 
 def test_a_tunnel_to_the_other_family_prevents_synchronisation(cluster, check):
-    mixed = config(cluster, more='forward = "tun"\n').replace("10.78.0.11", "2001:db8:78::b")
+    mixed = config(cluster, forward="tun").replace("10.78.0.11", "2001:db8:78::b")
     assert [message for _, message, _ in check(mixed)[1] if "synchronises no connections at all" in message]
     assert not [message for _, message, _ in check(mixed + "[sync]\nconnections = false\n")[1] if "synchronises" in message]
 

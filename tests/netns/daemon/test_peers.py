@@ -138,7 +138,7 @@ def test_other_networks_in_a_file_are_a_difference(cluster, key, rules):
 
 
 def test_a_reload_with_host_names_keeps_the_same_configuration(cluster):
-    service = f'[virtual_service.s]\naddress = "{VIP}:80"\nresolve = "start"\nservers = ["localhost:80"]\n'
+    service = f'[virtual_service.s]\naddress = "{VIP}:80"\nforward = "nat"\nresolve = "start"\nservers = ["localhost:80"]\n'
     first, second = start_pair(cluster, more=service)
     second.wait_servers("s", {"127.0.0.1:80": "up"})
     second.accept(named("lb-c", 100, more=service))

@@ -334,7 +334,7 @@ def test_a_restart_without_routes_closes_the_former_sockets(director):
 
 
 def test_a_missing_ipvs_raises_no_alert_once_no_service_needs_it(director):
-    director.accept(service() + '[virtual_service.plain]\naddress = "127.0.0.1:81"\nservers = ["127.0.0.1:8001"]\n')
+    director.accept(service() + '[virtual_service.plain]\naddress = "127.0.0.1:81"\nforward = "nat"\nservers = ["127.0.0.1:8001"]\n')
     if not Path("/proc/net/ip_vs").exists():
         wait_for(lambda: "table" in alerts(director), 20, "the alert")
     director.accept(service())

@@ -166,7 +166,7 @@ def test_the_checks_go_on_with_the_health_they_had(site, end):
     assert director.servers("site") == before
 
 
-NAMED = f'[virtual_service.site]\naddress = "{SITE.vip}:80"\nresolve = "start"\nservers = ["web.invalid:80"]\n'
+NAMED = f'[virtual_service.site]\naddress = "{SITE.vip}:80"\nforward = "nat"\nresolve = "start"\nservers = ["web.invalid:80"]\n'
 
 
 def restart_without_the_name(director, end, address: str) -> None:

@@ -34,7 +34,7 @@ addresses = ["{ALONE.vip}/24"]
 """]
     for number in range(SERVICES):
         servers = ", ".join(f'"10.{number // 250}.{number % 250}.{host}:80"' for host in range(1, SERVERS + 1))
-        lines.append(f'[virtual_service.s{number}]\naddress = "{ALONE.vip}:{1000 + number}"\nservers = [{servers}]\n')
+        lines.append(f'[virtual_service.s{number}]\naddress = "{ALONE.vip}:{1000 + number}"\nforward = "nat"\nservers = [{servers}]\n')
     return "".join(lines)
 
 

@@ -101,7 +101,7 @@ def test_a_killed_warden_is_replaced(cluster):
 
 
 def test_checks_of_servers_with_host_names_have_a_warden(cluster):
-    first = Director(cluster["d1"], f'[virtual_service.s]\naddress = "{VIP}:80"\nresolve = "start"\n'
+    first = Director(cluster["d1"], f'[virtual_service.s]\naddress = "{VIP}:80"\nforward = "nat"\nresolve = "start"\n'
                      'servers = ["localhost:9"]\ncheck = "tcp"\n').start()
     first.wait_servers("s", {"127.0.0.1:9": "down"})
     wait_for(lambda: first.children("lvsd-warden"), 10, "there is a warden")

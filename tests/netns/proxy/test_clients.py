@@ -172,7 +172,7 @@ def test_blocks_hold_on_all_members_and_a_snapshot_brings_none_back(make_cluster
 def test_a_table_of_unknown_blocks_goes_and_a_failure_of_nft_is_an_alert(make_cluster):
     node = make_cluster(topology.dr(directors=1, servers=0, clients=0))["d1"]
     node.run(["nft", "add", "table", "inet", "lvsd_blocks"])
-    director = Member(node, '[virtual_service.web]\naddress = "192.0.2.10:80"\nservers = ["192.0.2.11"]\n').start(hosts="")
+    director = Member(node, '[virtual_service.web]\naddress = "192.0.2.10:80"\nforward = "nat"\nservers = ["192.0.2.11"]\n').start(hosts="")
     wait_for(lambda: not node.run(["nft", "list", "tables"]).stdout, 20, "the table is gone")
     slow = node.directory / "nft"
     slow.write_text("#!/bin/sh\nsleep 1\nexit 1\n")

@@ -285,6 +285,8 @@ def test_tls_is_passed_through_by_name(cluster):
     assert ask("b.example.org").stdout.startswith("s2 https b.example.org / ")
     refused = ask("example.net", check=False)
     assert refused.returncode == 35 and "unrecognized name" in refused.stderr
+    assert "late binding" not in director.screen("tls")
+    director.accept(director.config.read_text().replace("routes =", 'late_binding = "on"\nroutes ='))
     assert "late binding: not used, lvsd's IPVS module is not loaded" in director.screen("tls")
 
 

@@ -16,9 +16,11 @@ vrid = 51
 addresses = ["{ALONE.vip}/24"]
 [virtual_service.shop]
 address = "{ALONE.vip}:80"
+forward = "nat"
 servers = ["127.0.0.1:9", "127.0.0.1:10"]
 [virtual_service.shop6]
 address = "[2001:db8::10]:80"
+forward = "nat"
 servers = ["[::1]:9"]
 """
 SERVERS = {"shop/127.0.0.1:9", "shop/127.0.0.1:10", "shop6/[::1]:9"}

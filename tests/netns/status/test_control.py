@@ -18,6 +18,7 @@ def config(servers, weight=1, extra=""):
     return f"""
 [virtual_service.web]
 address = "192.0.2.10:80"
+forward = "nat"
 servers = [{listed}]
 {extra}"""
 
@@ -164,7 +165,7 @@ def test_without_services_ipvs_is_not_missed(node):
 
 
 def test_a_quorum_of_0_means_1_as_in_keepalived(node):
-    service = ('[virtual_service.q{0}]\naddress = "192.0.2.1:8{0}"\nquorum = {0}\nservers = ["{1}:8{0}"]\ncheck = "tcp"\n'
+    service = ('[virtual_service.q{0}]\naddress = "192.0.2.1:8{0}"\nforward = "nat"\nquorum = {0}\nservers = ["{1}:8{0}"]\ncheck = "tcp"\n'
                'sorry_server = "10.0.0.99:8{0}"\n')
     director = started(Director(node, "".join(service.format(quorum, node.address()) for quorum in (0, 1))))
     wait_for(lambda: {service["name"]: sorted(server["state"] for server in service["servers"])

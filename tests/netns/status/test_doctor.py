@@ -14,6 +14,7 @@ LAB = {"size": "short"}
 SERVICE = f"""
 [virtual_service.web]
 address = "{VIP}:80"
+forward = "nat"
 servers = ["10.77.0.99:80"]
 check = {{ kind = "http", path = "/healthz", interval = "200ms", timeout = "100ms", fall = 1 }}
 """
@@ -132,6 +133,6 @@ def test_a_tunnel_that_is_narrower_than_the_way_of_the_clients(pair):
     first, _ = pair
     side(first.node)
     first.node.run(["sh", "-c", "ip link set side0 mtu 1400; ip address add 198.51.100.1/24 dev side0"])
-    first.config.write_text(named("lb-a", 150, more=SERVICE.replace("10.77.0.99", "198.51.100.9") + 'forward = "tun"'))
+    first.config.write_text(named("lb-a", 150, more=SERVICE.replace("10.77.0.99", "198.51.100.9").replace('"nat"', '"tun"')))
     first.node.run(find(first, "the tunnel on side0 has an MTU of 1380")["command"].split())
     assert not any("MTU" in each["summary"] for each in findings(first))

@@ -125,6 +125,6 @@ def test_a_configured_503_is_no_error_in_the_graph(director):
 
 
 def test_only_the_services_that_need_ipvs_fail_without_it(director):
-    director.accept(CONFIG + '[virtual_service.web]\naddress = "127.0.0.1:81"\nservers = ["10.77.0.11"]\n')
+    director.accept(CONFIG + '[virtual_service.web]\naddress = "127.0.0.1:81"\nforward = "nat"\nservers = ["10.77.0.11"]\n')
     wanted = ["up", "up" if Path("/proc/net/ip_vs").exists() else "failing"]
     wait_for(lambda: [each["state"] for each in director.status()["services"]] == wanted, 20, f"the states are {wanted}")

@@ -110,6 +110,7 @@ addresses = ["{ALONE.vip}/24"]
 
 [virtual_service.shop]
 address = "{ALONE.vip}:80"
+forward = "nat"
 servers = ["127.0.0.1:9", {{ address = "127.0.0.1:10", checks = [] }}]
 check = {{ kind = "tcp", interval = "200ms", timeout = "10s", fall = 1 }}
 notify = ["{readable_program}", "--server", "127.0.0.1", "root"]

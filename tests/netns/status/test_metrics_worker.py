@@ -22,7 +22,7 @@ LISTENER = ("127.0.0.1", 9107)
 METRICS = '[metrics]\nlisten = "127.0.0.1:9107"\npage = true\n'
 SCRAPE = b"GET /metrics HTTP/1.0\r\nHost: any.example\r\nAccept: application/openmetrics-text\r\n\r\n"
 SERVERS = 300  # their metrics are more than the worker leaves to the kernel
-SERVICE = f'[virtual_service.web]\naddress = "192.0.2.1:80"\nservers = {[f"127.0.0.2:{1 + n}" for n in range(SERVERS)]}\n'
+SERVICE = f'[virtual_service.web]\naddress = "192.0.2.1:80"\nforward = "nat"\nservers = {[f"127.0.0.2:{1 + n}" for n in range(SERVERS)]}\n'
 CROWD = 1100  # more connections than the worker has places
 
 

@@ -31,6 +31,7 @@ addresses = ["{ALONE.vip}/24"]
 SERVICE = f"""
 [virtual_service.shop]
 address = "{ALONE.vip}:80"
+forward = "nat"
 servers = ["127.0.0.1:9", "127.0.0.1:10"]
 check = {{ kind = "tcp", interval = "200ms", timeout = "10s", rise = 1, fall = 1 }}
 """

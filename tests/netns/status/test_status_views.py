@@ -132,7 +132,7 @@ def test_a_file_that_was_never_loaded_and_then_is_applied(pair):
 def test_a_director_that_cannot_balance(pair):
     """Its kernel has no IPVS; and if it has, it does not forward. It bears with that for three seconds before it yields."""
     pair[0].node.sysctl({"net.ipv4.ip_forward": 0})
-    pair[0].accept(pair[0].good + f'[virtual_service.plain]\naddress = "{VIP}:81"\n{SERVERS}\n')
+    pair[0].accept(pair[0].good + f'[virtual_service.plain]\naddress = "{VIP}:81"\nforward = "nat"\n{SERVERS}\n')
     wait_for(lambda: pair[0].status()["daemon"]["self_check_error"], 20, "it gives up")
     advice = "modprobe ip_vs" if not pair[0].status()["daemon"]["ipvs"]["available"] else "lvsctl doctor"
     both_tell(pair, ("self-check", "this director cannot balance traffic", advice), ("no-standby", "lb-a is not ready to take over", "# on lb-a"))
@@ -240,7 +240,7 @@ def test_the_page_makes_a_cluster_applies_on_all_and_goes_back(pair):
 
 def test_a_thousand_services(pair):
     first, page = pair[0], pair[0].page
-    first.accept(first.good + "".join(f'[virtual_service.s{n}]\naddress = "{VIP}:{1000 + n}"\n{SERVERS}\n' for n in range(999)))
+    first.accept(first.good + "".join(f'[virtual_service.s{n}]\naddress = "{VIP}:{1000 + n}"\nforward = "nat"\n{SERVERS}\n' for n in range(999)))
     took = []
     for _ in range(3):
         page.visit(first.bus.address)

@@ -275,7 +275,7 @@ def test_a_service_that_comes_back_with_a_reload_moves_nothing_while_it_is_check
 def test_a_service_that_comes_with_a_reload_moves_nothing_while_its_names_are_looked_up(cluster):
     first = Director(cluster["d1"], config(150)).start()
     first.wait_routers("master")
-    service = f'[virtual_service.web]\naddress = "{VIP}:80"\nresolve = "start"\nservers = ["localhost:80"]\n'
+    service = f'[virtual_service.web]\naddress = "{VIP}:80"\nforward = "nat"\nresolve = "start"\nservers = ["localhost:80"]\n'
     first.accept(config(150, extra='track = ["web"]', more='[tracker.web]\nservice = "web"\n' + service))
     wait_for(lambda: tracker(first) == "up", 20, "the service has its server")
     assert took_over(first, 1)

@@ -32,6 +32,7 @@ mkdir -p /etc/lvsd
 cat >/etc/lvsd/lvsd.toml <<'CONFIG'
 [virtual_service.greeting]
 address = "192.0.2.10:7"
+forward = "nat"
 scheduler = "newest"
 servers = ["192.0.2.1", "192.0.2.2", "192.0.2.3"]
 check = { kind = "banner", begins = "hello", interval = "500ms", timeout = "400ms", rise = 1, fall = 1 }

@@ -37,6 +37,7 @@ model::VirtualService new_service(Random& random) {
     out.name = pick(random, kNames);
     out.match = virtual_address(random.between(0, 5));
     out.servers = {new_server(random)};
+    out.forward = model::Forward::nat;
     out.drain_timeout = 20s;
     if (random.chance(30)) out.slow_start = random.chance(50) ? 5s : 20s;
     if (random.chance(25)) out.forward = out.servers.front().forward = model::Forward::fullnat;
@@ -48,6 +49,7 @@ model::VirtualService new_service(Random& random) {
         out.proxy.proxy_protocol = model::ProxyProtocol::v2;
         out.proxy_protocol_in_kernel = random.chance(50);
     }
+    if (out.forward == model::Forward::fullnat && !out.passive_check) out.forward.reset();
     return out;
 }
 
@@ -220,9 +222,9 @@ IpAddress server_address(std::int64_t number) {
 
 config::Loaded parsed(const model::Config& edited) {
     auto config = edited;
-    for (auto& service : config.services) {  // `forward = "proxy"` holds for a whole service
+    for (auto& service : config.services) {  // `forward = "proxy"` and the default hold for a whole service
         const auto follow = [&service](model::RealServer& server) {
-            if (service.forward == model::Forward::proxy || server.forward == model::Forward::proxy)
+            if (!service.forward || service.forward == model::Forward::proxy || server.forward == model::Forward::proxy)
                 server.forward = forward_of(service);
         };
         std::ranges::for_each(service.servers, follow);

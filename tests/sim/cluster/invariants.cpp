@@ -396,6 +396,10 @@ void World::check_settled(Host& host) {
     const auto full_nat = director::resolve_full_nat(config, full_nat_facts(host, config), {});
     if (desired.kernel.value.source_nat.value_or(ipvs::SourceNat{}) != full_nat.source_nat)
         fail(host, "a fresh start would have other rules for full NAT");
+    for (std::size_t i = 0; i < config_.services.size(); ++i)
+        if (config_.services[i].plane == model::DataPlane(model::IpvsPlane{.is_optional = true}) &&
+            desired.config->services.at(i).runs_on(model::Planes::ipvs) != (host.has_our_module || host.forwards))
+            fail(host, "a service without `forward` has the wrong data plane");
     fresh.configure(now, std::move(config), changes);
     for (const auto& check : fresh.checks())
         fresh.on_verdict(now, check.id, passes(check.target), "", changes);

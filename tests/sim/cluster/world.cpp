@@ -22,6 +22,7 @@ director::FullNatFacts full_nat_facts(const Host& host, const model::Config& con
     using enum model::IpvsModule;
     director::FullNatFacts out{host.has_our_module ? ours : stock};
     out.has_idle_timeout = host.has_our_module;
+    out.abilities = {.may_use_ipvs = true, .has_nftables = true, .forwards4 = host.forwards};
     for (const auto& server : director::full_nat_servers(config))
         if (!server.is_unspecified())
             out.paths[server] = {"eth1", server.v4() % 2 != 0 ? std::optional(server_address(254)) : std::nullopt,
@@ -47,6 +48,7 @@ World::World(std::uint64_t seed, bool transcribes)
         hosts[i].number = i;
         if (has_copied_key) hosts[i].key = "a key that the operator has copied";
         hosts[i].has_our_module = seed % 3 != 0;
+        hosts[i].forwards = (seed + i) % 2 != 0;
     }
     for (std::int64_t i = 1; i <= kServers; ++i)
         dns[host_name(i)] = server_address(i);

@@ -64,7 +64,8 @@ TEST(AddServer, RefusesWhatTheFileRefuses) {
     const std::array<std::string, 4> cases[] = {
         {"servers = ['10.0.0.1:80']", "10.0.0.1:80", "", "s already has server 10.0.0.1:80"},
         {"sorry_server = '10.0.0.1:80'", "10.0.0.1:80", "", "s already has server 10.0.0.1:80"},
-        {"", "[2001:db8::1]:80", "", "is IPv6, but its service is IPv4"},
+        {"", "[2001:db8::1]:80", "", "from IPVS to lvsd-proxy"},
+        {"forward = 'nat'", "[2001:db8::1]:80", "", "is IPv6, but its service is IPv4"},
         {"forward = 'dr'", "10.0.0.1:81", "", "cannot change the port to 81"},
         {"", "10.0.0.1:0", "", "cannot have port 0"},
         {"", "0.0.0.0:80", "", "expected a unicast address"},

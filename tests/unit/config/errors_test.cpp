@@ -387,7 +387,7 @@ TEST(Errors, SameServiceTwice) {
 }
 
 TEST(Errors, AddressesThatCannotBeServices) {
-    EXPECT_EQ(in_service("address = '0.0.0.0:80'"),
+    EXPECT_EQ(in_service("address = '0.0.0.0:80'\nforward = 'nat'"),
               "2:11: IPVS cannot serve all addresses; write one address, or set `forward = \"proxy\"`\n");
     EXPECT_EQ(in_service("address = '[ff02::1]:80'"),
               "2:11: ff02::1 cannot be the address of a service, expected a unicast address\n");
@@ -443,10 +443,10 @@ TEST(Errors, SameServerTwice) {
 }
 
 TEST(Errors, FamilyOfServers) {
-    EXPECT_EQ(in_service("address = '192.0.2.1:80'\nservers = ['[2001:db8::1]:80']"),
+    EXPECT_EQ(in_service("address = '192.0.2.1:80'\nservers = ['[2001:db8::1]:80']\nforward = 'nat'"),
               "3:12: server [2001:db8::1]:80 is IPv6, but its service is IPv4, expected an IPv4 address, or "
               "\"fullnat\" or \"tun\" as `forward`\n");
-    EXPECT_THAT(in_service("fwmark = 1\nfamily = 'ipv6'\nsorry_server = '10.0.0.1'"),
+    EXPECT_THAT(in_service("fwmark = 1\nfamily = 'ipv6'\nsorry_server = '10.0.0.1'\nforward = 'nat'"),
                 HasSubstr("4:16: server 10.0.0.1:0 is IPv4, but its service is IPv6"));
     EXPECT_EQ(in_service("address = '192.0.2.1:80'\nforward = 'tun'\nservers = ['[2001:db8::1]:80']"), "");
 }

@@ -221,6 +221,7 @@ TEST(Example, OfEveryServiceKey) {
         {"fwmark", ""},
         {"address", ""},
         {"source_addresses", "address = '192.0.2.1:80'\nforward = 'fullnat'\n"},
+        {"helper", "address = '192.0.2.1:21'\nforward = 'nat'\n"},
         {"failback", "address = '192.0.2.1:80'\nselect = 'one'\n"},
         {"scheduler_flags", "address = '192.0.2.1:80'\nscheduler = 'mh'\n"},
         {"fallback", "address = '192.0.2.1:80'\nscheduler = 'mh'\n"},

@@ -64,11 +64,14 @@ servers = [{ address = "10.0.0.1:80", check = "tcp" }]
     RealServer server;
     server.address = endpoint("10.0.0.1:80");
     server.checks = {check};
+    server.forward = Forward::fullnat;
     VirtualService expected;
     expected.name = "s";
     expected.match = endpoint("192.0.2.10:80");
     expected.servers = {server};
     expected.added_servers = RealServer{};  // the check is not the service's
+    expected.added_servers->forward = Forward::fullnat;
+    expected.plane = model::IpvsPlane{.is_optional = true};
     ASSERT_EQ(config.services.size(), 1U);
     EXPECT_EQ(config.services[0], expected);
 }

@@ -97,6 +97,7 @@ vrid = 51
 addresses = ["192.0.2.10/24"]
 
 [virtual_service."web.1"]
+forward = "nat"
 address = "192.0.2.10:80"
 servers = ["10.0.0.11:80", "10.0.0.12:8080"]
 sorry_server = "10.0.0.99:80"

@@ -237,7 +237,7 @@ private:
 
     RealServer server(const VirtualService& service) {
         RealServer out;
-        out.forward = flip() ? service.forward : pick(std::array{Forward::nat, Forward::dr, Forward::tun});
+        out.forward = flip() ? forward_of(service) : pick(std::array{Forward::nat, Forward::dr, Forward::tun});
         out.address = endpoint(out.forward == Forward::tun ? family() : service.family);
         const auto* virtual_address = std::get_if<Endpoint>(&service.match);
         if (out.forward != Forward::nat) out.address.port = virtual_address ? virtual_address->port : std::uint16_t{0};

@@ -301,7 +301,8 @@ TEST(TcpProxy, HasClearErrors) {
         EXPECT_THAT(told, HasSubstr(why)) << keys;
         EXPECT_EQ(std::ranges::count(told, '\n'), 1) << told;
     };
-    const std::string proxy = "address = '*:80', forward = 'proxy', ", ipvs = "address = '192.0.2.1:80', ";
+    const std::string proxy = "address = '*:80', forward = 'proxy', ",
+                      ipvs = "address = '192.0.2.1:80', forward = 'nat', ";
     refused(proxy + "protocol = 'udp'", "works with `protocol = \"tcp\"` only");
     refused(proxy + "scheduler = 'sed'", "expected one of \"rr\", \"wrr\", \"lc\", \"wlc\", \"sh\", \"mh\"");
     refused(proxy + "servers = [{ address = '10.0.0.1', forward = 'dr' }]", "a server cannot have `forward = \"dr\"`");
@@ -312,7 +313,7 @@ TEST(TcpProxy, HasClearErrors) {
     refused(proxy + "transparent = true", "`transparent` needs addresses of one IP version");
     refused("fwmark = 7, forward = 'proxy'", "needs `address` instead of `fwmark`");
     refused("address = '192.0.2.1:0', persistence = '1m', forward = 'proxy'", "cannot listen on every port");
-    refused("address = '*:80'", "set `forward = \"proxy\"`");
+    refused("address = '*:80', forward = 'nat'", "set `forward = \"proxy\"`");
     refused(ipvs + "servers = [{ address = '10.0.0.1', forward = 'proxy' }]", "works only for a whole service");
     refused(ipvs + "proxy_protocol = 'v1'",
             "needs `routes` or `forward = \"proxy\"` (`forward = \"fullnat\"` has it, too)");

@@ -76,10 +76,11 @@ TEST(Warnings, AWeightWithoutPreemption) {
 
 TEST(Warnings, OnePacketWithNat) {
     const std::string_view udp = "protocol = 'udp'\none_packet = true\nservers = ['10.0.0.1']\n";
-    EXPECT_THAT(of_service(udp), HasSubstr("4:14: with `one_packet` and NAT, IPVS forgets the client"));
+    EXPECT_THAT(of_service(std::string(udp) + "forward = 'nat'"),
+                HasSubstr("4:14: with `one_packet` and NAT, IPVS forgets the client"));
     EXPECT_EQ(of_service(std::string(udp) + "forward = 'dr'"), "");
     EXPECT_EQ(of_service(std::string(udp) + "forward = 'fullnat'"), "");
-    EXPECT_EQ(of_service(std::string(udp) + "persistence = '5m'\npersistence_engine = 'sip'"), "");
+    EXPECT_EQ(of_service(std::string(udp) + "forward = 'nat'\npersistence = '5m'\npersistence_engine = 'sip'"), "");
 }
 
 TEST(Warnings, AskingUdpForATcpService) {

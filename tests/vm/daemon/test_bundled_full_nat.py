@@ -66,7 +66,7 @@ def test_sessions_outlive_a_director_and_its_return(make_cluster, serve):
         serve(cluster[name])
     services = (shared.service("inside", f"{VIP}:1", "10.0.0.11:7", 'proxy_protocol = "v2"\nproxy_protocol_in_kernel = true') +
                 shared.service("far", f"{VIP}:2", "198.51.100.14:7") +
-                f'[virtual_service.tls]\naddress = "{VIP}:443"\nroutes = [{{ sni = "www.example.org", servers = ["192.0.2.13:7"] }}]\n')
+                f'[virtual_service.tls]\naddress = "{VIP}:443"\nlate_binding = "on"\nroutes = [{{ sni = "www.example.org", servers = ["192.0.2.13:7"] }}]\n')
     inside = ', "10.0.0.1/24 dev eth1"'
     first = shared.master(cluster["d1"], shared.router(inside, 150) + services)
     second = Director(cluster["d2"], shared.router(inside) + services).start()

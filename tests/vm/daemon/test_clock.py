@@ -26,6 +26,7 @@ addresses = ["{VIP}/24"]
 
 [virtual_service.web]
 address = "{VIP}:80"
+forward = "nat"
 servers = ["10.77.0.250:80"]
 check = {{ kind = "tcp", interval = "500ms", timeout = "400ms", rise = 1, fall = 1 }}
 """

@@ -31,7 +31,7 @@ def test_a_service_of_others_is_taken_over_and_that_is_told(cluster):
     d1 = cluster["d1"]
     for command in (f"-A -t {VIP}:80 -s rr", f"-a -t {VIP}:80 -r 10.77.0.99:80", "-A -t 10.77.0.98:80 -s rr"):
         d1.run(["ipvsadm", *command.split()])
-    service = f'[virtual_service.web]\naddress = "{VIP}:80"\nservers = ["10.77.0.3:80"]\n'
+    service = f'[virtual_service.web]\naddress = "{VIP}:80"\nforward = "nat"\nservers = ["10.77.0.3:80"]\n'
     director = Director(d1, config(150, more=service)).start()
     wait_for(lambda: "10.77.0.3:80" in d1.run(["ipvsadm", "-Sn"]).stdout, 20, "the table is as desired")
     told = [line for line in director.log().splitlines() if "ipvs-taken-over" in line]

@@ -47,6 +47,7 @@ def service(number, servers, weight=1, scheduler="wlc"):
     return f"""
 [virtual_service.s{number}]
 address = "192.0.2.{number}:80"
+forward = "nat"
 scheduler = "{scheduler}"
 on_failure = "remove"
 servers = [{rows}]

@@ -295,7 +295,7 @@ def test_a_director_waits_for_a_slow_nft_and_recovers_without_one(make_cluster, 
 
 def test_the_setups_that_come_from_haproxy(make_cluster):
     cases.check_cluster_api(make_cluster, cases.CLUSTER_API.replace('"proxy"', '"fullnat"'))
-    director = cases.check_sni_default(make_cluster, cases.SNI_DEFAULT)
+    director = cases.check_sni_default(make_cluster, cases.SNI_DEFAULT.replace("routes =", 'late_binding = "on"\nroutes ='))
     assert ("late binding: used full NAT: from" in " ".join(director.screen("tls").split())) == is_ours()
 
 

@@ -392,7 +392,7 @@ def test_no_ipvs_in_the_kernel_is_said_clearly_and_overcome(cluster):
         wait_for(lambda: "the kernel has no IPVS" in director.log(), 20, "the trouble is in the log")
         assert "modprobe ip_vs" in director.log()
         wait_for(lambda: "no IPVS" in director.status()["daemon"]["ipvs"]["last_error"], 20, "and in the status")
-        emptied = Director(cluster["c1"], '[virtual_service.gone]\naddress = "198.51.100.7:80"\nservers = ["198.51.100.8:80"]\n')
+        emptied = Director(cluster["c1"], '[virtual_service.gone]\naddress = "198.51.100.7:80"\nforward = "nat"\nservers = ["198.51.100.8:80"]\n')
         emptied.start()
         wait_for(lambda: "the kernel has no IPVS" in emptied.log(), 20, "another lvsd has the same trouble")
         emptied.config.write_text("")

@@ -28,6 +28,7 @@ addresses = ["{VIP}/24"]
 
 [virtual_service.web]
 address = "{VIP}:80"
+forward = "nat"
 servers = ["10.88.0.1:8088"]
 check = {{ kind = "tcp", interval = "300ms", timeout = "200ms", rise = 1, fall = 1 }}
 """

@@ -55,6 +55,7 @@ def config(cluster, service, check=QUICK, name="web"):
     servers = ", ".join(f'"{server.address()}:{PORT}"' for server in cluster.with_role(topology.SERVER))
     return f"""
 [virtual_service.{name}]
+forward = "nat"
 servers = [{servers}]
 check = {{ kind = "tcp", {check} }}
 {service}

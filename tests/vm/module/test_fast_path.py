@@ -409,7 +409,7 @@ def test_the_key_of_a_service_counts_more_than_the_sysctl(make_cluster):
     node, vip = cluster["d1"], cluster["d1"].address()
 
     def text(mode: str) -> str:
-        return f'[virtual_service.dns]\naddress = "{vip}:53"\nprotocol = "udp"\nfast_path = "{mode}"\n' \
+        return f'[virtual_service.dns]\naddress = "{vip}:53"\nforward = "nat"\nprotocol = "udp"\nfast_path = "{mode}"\n' \
                f'servers = ["{cluster["s1"].address()}:53"]\n'
 
     def fast_of_twenty() -> int:

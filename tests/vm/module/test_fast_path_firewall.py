@@ -239,7 +239,7 @@ def stream(cluster, conntrack: int) -> None:
 @pytest.mark.long(unless=["firewalld-1-0"])
 def test_conntrack_neither_drops_nor_forgets_a_stream(make_cluster, name, conntrack, loose):
     cluster, node = stream_site(make_cluster, name, conntrack)
-    Director(node, f'[virtual_service.web]\naddress = "{node.address()}:80"\nservers = ["{cluster["s1"].address()}:80"]\n').start()
+    Director(node, f'[virtual_service.web]\naddress = "{node.address()}:80"\nforward = "nat"\nservers = ["{cluster["s1"].address()}:80"]\n').start()
     wait_for(lambda: "Masq" in node.run(["ipvsadm", "-Ln"]).stdout, 60, "the service is there")
     node.sysctl({"net.ipv4.vs.conntrack": conntrack, "net.netfilter.nf_conntrack_tcp_loose": loose})
     stream(cluster, conntrack)

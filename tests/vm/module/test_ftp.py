@@ -283,7 +283,7 @@ def test_lvsd_loads_the_helper_and_a_session_survives_a_drain(cluster):
     vip, server = cluster.topology.vip, f"{cluster['s1'].address()}:21"
     cluster["d1"].run(["ipvsadm", "-C"])
     wait_for(ipvs_modules.unload, 60, "the modules can go")
-    director = Director(cluster["d1"], f'[virtual_service.ftp]\naddress = "{vip}:21"\nhelper = "ftp"\nservers = ["{server}"]\n').start()
+    director = Director(cluster["d1"], f'[virtual_service.ftp]\naddress = "{vip}:21"\nforward = "nat"\nhelper = "ftp"\nservers = ["{server}"]\n').start()
     command = CLIENTS["curl, PASV"].format(url=f"ftp://{vip}/name")
     wait_for(lambda: cluster["c1"].run(["sh", "-c", command], check=False).stdout == "s1", 60, "the file arrives")
 

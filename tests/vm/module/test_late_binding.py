@@ -233,7 +233,6 @@ def test_a_banned_client_is_not_served_and_others_are(site, version, verdict):
 @pytest.mark.parametrize("version", (4, 6))
 def test_a_masquerade_rule_gives_no_client_the_address_of_the_director(make_cluster, version):
     with closing(Site(make_cluster(NAT))) as site:
-        site.director.accept(config().replace('routes = [{ sni', 'late_binding = "on"\nroutes = [{ sni'))
         site.node.run(["nft", 'table inet late { chain it { type nat hook postrouting priority 100; oifname "eth1" masquerade; }; }'])
         assert site.ask("www", version) == site.bound("s1", version)
         with rule(site.cluster["s1"], "output", SMALL_SEGMENTS), site.connect(version) as session:
@@ -561,17 +560,16 @@ def test_bound_connections_outlive_reloads_workers_lvsd_and_the_director(site):
         session.close()
 
 
-def test_full_nat_serves_without_a_gateway_and_lvsd_proxy_behind_a_firewall(make_cluster):
+def test_the_file_alone_chooses_between_full_nat_nat_and_lvsd_proxy(make_cluster):
     with closing(Site(make_cluster(NAT))) as site:
-        site.director.accept(config().replace(f', "{NAT.gateway}/24 dev eth1"', ""))
+        site.director.accept(config('late_binding = "on"').replace(f', "{NAT.gateway}/24 dev eth1"', ""))
         wait_for(lambda: site.ask("www") == not_late(site, "s1"), 30, "the server sees the director if that is not its gateway")
         assert "late binding: used\nfull NAT: from" in site.director.screen("tls4")
         site.director.accept(config())
         wait_for(lambda: "routes, nat) is up" in site.director.screen("tls4"), 30, "the director is the gateway again")
 
         with rule(site.node, "input", "ct state invalid drop"):
-            wait_for(lambda: "late binding: not used, a firewall tracks connections" in site.director.screen("tls4"), 30,
-                     "lvsd sees the firewall")
+            site.director.accept(config(""))
             wait_for(lambda: site.ask("www") == not_late(site, "s1"), 30, "lvsd-proxy serves behind a firewall that tracks connections")
 
 
@@ -582,7 +580,9 @@ def test_the_guide_on_a_single_director(make_cluster, layout, is_gateway):
     node.run(["modprobe", "ip_vs"])
     if is_gateway:
         node.run(["ip", "address", "add", f"{layout.gateway}/24", "dev", "eth1"])
-    text = re.search(r"^\[virtual_service.*?(?=```)", GUIDE.read_text(), re.MULTILINE | re.DOTALL)[0].replace('late_binding = "on"\n', "")
+    text = re.search(r"^\[virtual_service.*?(?=```)", GUIDE.read_text(), re.MULTILINE | re.DOTALL)[0]
+    if not is_gateway:
+        text = text.replace('forward = "nat"\n', "")
     text = text.replace("192.0.2.10", node.address()).replace("10.0.0.31", server.address()).replace("10.0.0.32", server.address())
     with closing(Echo(server, 443)):
         director = Director(node, text.replace('"a.example', '"www.example') + 'check = "tcp"\n').start()
