@@ -107,6 +107,17 @@ struct ChangeVote {
     std::vector<ServerChange> pending{};  // the sender's own changes that wait for votes
 };
 
+// After an operator has brought servers back (lvsd/director/commands/check_waits.hpp).
+struct AwaitChecks {
+    std::uint64_t question = 0;
+    std::string target{};  // as the operator wrote it
+    Duration timeout{};
+};
+struct ChecksEnded {
+    std::uint64_t question = 0;
+    std::string failure{};  // empty: all servers have passed
+};
+
 // The timeline (lvsd/timeline/timeline.hpp). A run is one lvsd process; times are microseconds since 1970.
 struct EventRecord {
     std::uint64_t run = 0, sequence = 0;
@@ -130,6 +141,6 @@ struct Events {
 struct UnknownMessage {};  // its kind or its topic is of a later version; the receiver ignores it
 
 using Message = std::variant<Hello, Welcome, Update, Saved, Prepare, Vote, Switch, Finish, CountConnections, Counted,
-                             ProposeChange, ChangeVote, WantEvents, Events, UnknownMessage>;
+                             ProposeChange, ChangeVote, WantEvents, Events, AwaitChecks, ChecksEnded, UnknownMessage>;
 
 }  // namespace lvs::cluster

@@ -62,6 +62,8 @@ LVS_PROTO_FIELDS(cluster::ProposeChange, question, change, is_limited);
 LVS_PROTO_FIELDS(cluster::ChangeVote, question, refusal, pending);
 LVS_PROTO_FIELDS(cluster::CountConnections, question, target);
 LVS_PROTO_FIELDS(cluster::Counted, question, connections, is_draining, is_in_use, is_counting);
+LVS_PROTO_FIELDS(cluster::AwaitChecks, question, target, timeout);
+LVS_PROTO_FIELDS(cluster::ChecksEnded, question, failure);
 LVS_PROTO_FIELDS(cluster::EventRecord, run, sequence, director, time, quota, json, owner);
 LVS_PROTO_FIELDS(cluster::WantEvents, known, after);
 LVS_PROTO_FIELDS(cluster::Events, records, last, run, now, held);
@@ -94,6 +96,8 @@ struct Mapping<cluster::Message> {
                     protobuf::write(each, *field.mutable_count_connections());
                 },
                 [&field](const cluster::Counted& each) { protobuf::write(each, *field.mutable_counted()); },
+                [&field](const cluster::AwaitChecks& each) { protobuf::write(each, *field.mutable_await_checks()); },
+                [&field](const cluster::ChecksEnded& each) { protobuf::write(each, *field.mutable_checks_ended()); },
                 [&field](const cluster::WantEvents& each) { protobuf::write(each, *field.mutable_want_events()); },
                 [&field](const cluster::Events& each) { protobuf::write(each, *field.mutable_events()); },
                 [](cluster::UnknownMessage) {},
@@ -129,6 +133,10 @@ struct Mapping<cluster::Message> {
                 return protobuf::take(*field.mutable_count_connections(), message.emplace<cluster::CountConnections>());
             case Field::kCounted:
                 return protobuf::take(*field.mutable_counted(), message.emplace<cluster::Counted>());
+            case Field::kAwaitChecks:
+                return protobuf::take(*field.mutable_await_checks(), message.emplace<cluster::AwaitChecks>());
+            case Field::kChecksEnded:
+                return protobuf::take(*field.mutable_checks_ended(), message.emplace<cluster::ChecksEnded>());
             case Field::kWantEvents:
                 return protobuf::take(*field.mutable_want_events(), message.emplace<cluster::WantEvents>());
             case Field::kEvents:

@@ -148,13 +148,14 @@ protected:
         options["reason"] = reason_;
         options["local"] = is_local_;
 
-        const int status = send(context, {"OverrideServer", {target_, action, options}}, action);
+        const int status = send(context, {"OverrideServer", {target_, action, options}, deadline_us_}, action);
         if (status == kDone && !is_dry_run_ && !is_local_) warn_of_other_directors(context);
         return status;
     }
 
     std::string target_, reason_, expires_;
     bool is_local_ = false;
+    std::uint64_t deadline_us_ = MethodCall{}.deadline_us;  // for the answer of lvsd
 };
 
 class Drain : public ServerCommand {
@@ -188,11 +189,19 @@ public:
         declare_server(app);
         declare_guard(app, false);
         app.add_flag("--reinstate", reinstates_, "also trust a deposed primary, which may lack its successor's writes");
+        app.add_option("--timeout", timeout_, "fail if its checks have not passed by then; default: 15s, at most 1h")
+            ->check(is_duration());
+        app.footer("The server gets clients only after a check that began after this command has passed.");
     }
 
-    int run(const Context& context) override { return send_override(context, reinstates_ ? "reinstate" : "enable"); }
+    int run(const Context& context) override {
+        const auto timeout_us = microseconds(timeout_);
+        deadline_us_ = timeout_us + kLong;
+        return send_override(context, reinstates_ ? "reinstate" : "enable", {{"timeout_us", timeout_us}});
+    }
 
 private:
+    std::string timeout_;
     bool reinstates_ = false;
 };
 
@@ -205,6 +214,7 @@ public:
     }
 
     int run(const Context& context) override {
+        deadline_us_ = kLong;  // after a weight of 0, lvsd waits for the checks
         if (weight_ == "reset") return send_override(context, "reset-weight");
 
         const auto number = parse_number(weight_);

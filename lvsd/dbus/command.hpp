@@ -87,7 +87,8 @@ struct OverrideServer {
     ServerAction action = ServerAction::enable;
     std::uint32_t weight = 0;  // for ServerAction::weight
     std::string reason{};
-    Duration timeout{};     // drain: connections left then are cut; 0: never
+    // A drain cuts the connections that are left then; 0: never. Other actions wait so long for checks; 0: the default.
+    Duration timeout{};
     Duration expires{};     // the override ends then; 0: never
     bool is_local = false;  // only on this director
     bool force = false, is_dry_run = false;
@@ -183,6 +184,7 @@ enum class ErrorName : std::uint8_t {
     invalid_argument,
     invalid_config,
     guarded,
+    check_failed,
     no_such_server,
     no_such_router,
     unreachable,
@@ -195,6 +197,7 @@ enum class ErrorName : std::uint8_t {
 inline constexpr std::array kErrorNames{Word{ErrorName::invalid_argument, "InvalidArgument"},
                                         Word{ErrorName::invalid_config, "InvalidConfig"},
                                         Word{ErrorName::guarded, "Guarded"},
+                                        Word{ErrorName::check_failed, "CheckFailed"},
                                         Word{ErrorName::no_such_server, "NoSuchServer"},
                                         Word{ErrorName::no_such_router, "NoSuchRouter"},
                                         Word{ErrorName::unreachable, "Unreachable"},

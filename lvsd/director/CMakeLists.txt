@@ -8,7 +8,7 @@ lvs_library(lvs_director director.cpp full_nat.cpp handoff.cpp handoff_writer.cp
     clients/block_commands.cpp clients/blocks.cpp clients/census.cpp clients/client_lists.cpp
     cluster/choices.cpp cluster/cluster_agent.cpp cluster/cluster_requests.cpp cluster/server_orders.cpp
     cluster/primaries.cpp cluster/timeline_link.cpp
-    commands/commands.cpp commands/replies.cpp commands/server_commands.cpp commands/server_guard.cpp
+    commands/check_waits.cpp commands/commands.cpp commands/replies.cpp commands/server_commands.cpp commands/server_guard.cpp
     config/former_addresses.cpp config/host_monitor.cpp config/host_names.cpp config/running_config.cpp
     health/health_monitor.cpp health/named_checks.cpp health/poller.cpp health/self_check.cpp health/side_checks.cpp
     health/tracker_checks.cpp

@@ -46,6 +46,8 @@ void print_overrides(std::string& out, const engine::ServerId& server, const eng
         add_line(out, record);
     }
     if (value.weight) add_line(out, record_for("weight", *value.weight, value.weight->weight.value(), std::nullopt));
+    if (value.returned)
+        add_line(out, {{"returned", to_string(server.second)}, {"service", server.first}, {"host", value.host}});
 }
 
 // There can be 10,000 of these lines, and no name or address needs escaping.
@@ -100,6 +102,11 @@ private:
             if (auto name = get("router"); out_.routers.empty() || out_.routers.back().name != name)
                 out_.routers.push_back({std::move(name), {}});
             out_.routers.back().keys.push_back(std::move(election));
+        }
+        if (has("returned")) {
+            auto& entry = out_.overrides[{get("service"), parse_endpoint(get("returned")).value()}];
+            entry.host = get("host");
+            entry.returned = Time::min();  // every run of the next lvsd begins after the return
         }
         return !has("override") || read_override();
     }

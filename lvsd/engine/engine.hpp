@@ -63,6 +63,11 @@
 // server can serve. After a check has disproved a report, the server is not ejected again for kEjectionHoldOff.
 // A failed run with Run::is_refused ejects the server, too, with either module.
 //
+// Returns. A server returns when its drain ends, or when an override or its end raises its weight from 0. Its software may
+// have been replaced meanwhile, so its health is out of date. Its checks run at once. It gets no new connections, and counts
+// for no quorum and no guard, until each has passed or has marked it down in a run that began after the return. With
+// require = any, one such pass is enough. Meanwhile it is `starting`, or `down` after a failed run, and keeps its connections.
+//
 // Equal checks of the same target run only once, and all servers that have this check share the result. A check keeps
 // its id across reloads as long as a server uses it. A server keeps its state and history across a reload as long as
 // its service still has its address. Overrides and roles follow a service, a host name or a router that gets another
@@ -76,7 +81,8 @@
 // that it no longer has), preview.cpp, plan.cpp and notice.cpp (the changes that a reload would make), via.cpp (via
 // entries), server_selector.cpp (chooses the servers of one service), drain_and_slow_start.cpp (drains, slow start,
 // timers), overrides.cpp and override_plan.cpp (overrides), ejection.cpp (failed connections), convert.cpp (IPVS keys and
-// settings), choice.cpp (`select = "one"`), pools.cpp (quorum and tiers of pools), findings.cpp (roles, sessions).
+// settings), choice.cpp (`select = "one"`), pools.cpp (quorum and tiers of pools), findings.cpp (roles, sessions),
+// returns.cpp (servers that return).
 //
 // Owner: the director.
 #pragma once
@@ -146,7 +152,8 @@ struct Overrides {
     std::optional<AdminOverride> admin;
     std::optional<WeightOverride> weight;
     std::string host{};  // the server's host name: the overrides follow it to another address; empty: it has none
-    [[nodiscard]] bool empty() const { return !admin && !weight; }
+    std::optional<Time> returned{};  // the server has returned at this time, and still waits for its checks
+    [[nodiscard]] bool empty() const { return !admin && !weight && !returned; }
     friend bool operator==(const Overrides&, const Overrides&) = default;
 };
 using OverrideMap = std::map<ServerId, Overrides>;
@@ -355,6 +362,7 @@ struct Run {  // one run of a check
     Time began{};
     bool passed = false;
     bool is_refused = false;  // with `watch`: the server has refused the idle connection
+    std::string failure{};    // why it has failed
 };
 
 // The changes a configuration would make, by service key; absent: the key is removed.
@@ -430,13 +438,18 @@ public:
     void confirm_primary(std::string_view service);
     // Sets all deposed servers of a service with `select = "one"`, each with its successor. They get no connections.
     void set_deposed(Time now, std::string_view name, const std::map<Endpoint, Endpoint>& deposed, Changes& out);
-    // The checks that should run at once, because of the verdicts since the last call.
+    // The checks that should run at once, because of the verdicts and returns since the last call.
     [[nodiscard]] std::vector<CheckId> take_urgent_checks();
     // With true, every service keeps its choice or stays without one, because the configuration still lacks servers.
     void defer_choices(Time now, bool defers, Changes& out);
     // An override for an unknown server takes effect when the server appears. An absent `value` removes the override.
     void set_admin(Time now, const ServerId& server, std::optional<AdminOverride> value, Changes& out);
     void set_weight(Time now, const ServerId& server, std::optional<WeightOverride> value, Changes& out);
+    // Makes the checks of a server urgent, but each at most once a second. An unknown server is ignored.
+    void hurry(Time now, const ServerId& server);
+    // Returns why the server is not fit for clients, judged only by runs that began at `since` or later. The text is empty
+    // if it is fit, has another role, or is not configured.
+    [[nodiscard]] std::string why_unfit(const ServerId& server, Time since) const;
 
     void advance(Time now, Changes& out);
     [[nodiscard]] std::optional<Time> deadline() const;

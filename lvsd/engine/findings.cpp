@@ -234,6 +234,7 @@ void Engine::Impl::note_run(Time now, CheckId id, const Run& run, Changes& out) 
     slot.found = std::max(slot.found, run.began);
     for (const auto& [user, service] : slot.users) {
         const auto& status = service->status.servers[user.second];
+        if (status.overrides.returned) update_return(now, {service->status.config->name, status.address}, out);
         const bool may_return = status.deposed_by && (status.seen_as_replica || status.named_by_manager);
         if (may_return || slot.state != before || (selects_one(*service) && had_failed != has_just_failed(slot))) {
             ++generation;

@@ -31,7 +31,7 @@ inline constexpr Duration kUrgentPause = std::chrono::seconds(1);
 inline constexpr Duration kStreakTimeout = std::chrono::seconds(10);
 
 enum class Eligibility : std::uint8_t {
-    out,      // not counted: leaving, or taken out by the operator
+    out,      // not counted: leaving, taken out by the operator, or returned and not checked yet
     unknown,  // no verdict yet
     ready,
     down,
@@ -69,6 +69,11 @@ struct Findings {              // the sum over the checks of a server
     bool is_donor = false;     // it is down only because of that
 };
 
+struct Unconfirmed {          // why recent runs do not confirm the health of a server
+    bool has_failed = false;  // false: a run is missing
+    std::string reason;
+};
+
 struct Server {
     ipvs::DestSettings dest;  // all but the weight
     bool needs_any = false;   // one passing check is enough; false: all must pass
@@ -91,6 +96,7 @@ struct Server {
     bool was_healthy = false;  // the stored choice, or a named primary, until all its checks have got an answer
     bool may_have_sessions = false;
     std::optional<Time> spared_since;
+    std::optional<Unconfirmed> unconfirmed;  // only with Overrides::returned
 };
 
 struct Sums {
@@ -239,6 +245,11 @@ void apply_findings(const Slots& slots, Service& service, std::size_t index);  /
 [[nodiscard]] Standing standing_of(const Service& service);
 void update_spared(Time now, Service& service, std::size_t index);
 
+// returns.cpp
+// Returns nothing if the runs that began at `since` or later confirm the health of the server, be it up or down.
+[[nodiscard]] std::optional<Unconfirmed> find_unconfirmed(const Slots& slots, const Service& service, std::size_t index,
+                                                          Time since);
+
 // server_selector.cpp
 [[nodiscard]] std::string reason_of(const CheckSlot& slot);  // "tcp: connection refused"
 // The weight that the ready servers need for a quorum. The hysteresis depends on whether they have it now.
@@ -363,6 +374,11 @@ struct Engine::Impl : EngineState {
     void move_overrides(const std::vector<ServiceIdentity>& before, const model::Predecessors& predecessors,
                         Changes& out);
     void apply_overrides(Time now, const ServerId& id, Changes& out);
+    [[nodiscard]] std::pair<Service*, std::size_t> find_server(const ServerId& id) const;  // null: it is not configured
+    // Sets `next.returned` and makes the checks urgent, if the server returns by getting these overrides.
+    void begin_return(Time now, const ServerId& id, Overrides& next);
+    void update_return(Time now, const ServerId& id, Changes& out);  // ends it if the health is confirmed
+    void update_returns(Time now, Changes& out);
 
     Services services;
     Services leaving;  // removed from the configuration, and still draining

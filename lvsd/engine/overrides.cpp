@@ -69,6 +69,7 @@ void Engine::Impl::note_overrides(const ServerId& server, Overrides value) {
 void Engine::Impl::set_overrides(Time now, const ServerId& server, Overrides value, Changes& out) {
     if (const auto named = by_name.find(server.first); named != by_name.end() && value.host.empty())
         (void)follow_host(*named->second->status.config, server.second, value);
+    begin_return(now, server, value);
     note_overrides(server, std::move(value));
     ++generation;
     apply_overrides(now, server, out);

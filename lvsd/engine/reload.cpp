@@ -117,6 +117,8 @@ void Engine::Impl::add_server(Time now, Service& service, const model::RealServe
     const auto given = overrides.find({service.status.config->name, of.address});
     if (given != overrides.end())
         take_overrides(now, service.status.servers.back(), service.servers.back(), given->second);
+    if (service.status.servers.back().overrides.returned)
+        service.servers.back().may_have_sessions = service.servers.back().is_back;
 }
 
 std::unique_ptr<Service> Engine::Impl::build(Time now, const model::VirtualService& of, const Service* before) const {
@@ -332,6 +334,7 @@ void Engine::Impl::configure(Time now, model::Config next, Changes& out) {
     for (auto& service : services)
         by_name.emplace(service->status.config->name, service.get());
     name_leaving();
+    update_returns(now, out);
     is_first = false;
     by_key.clear();
     seen.clear();

@@ -100,7 +100,7 @@ bool yields_to_sorry_pools(const Service& service, const Mode& mode, std::size_t
 bool is_chosen(const Service& service, const Mode& mode, std::size_t index) {
     const auto& status = service.status.servers[index];
     const auto eligibility = service.servers[index].eligibility;
-    if (eligibility == Eligibility::out) return false;
+    if (eligibility == Eligibility::out || service.servers[index].unconfirmed) return false;
     if (status.is_sorry) return (mode.sorry || mode.sorry_pools) && eligibility != Eligibility::down;
     if (service.status.is_in_doubt) return false;
     if (selects_one(service)) return eligibility == Eligibility::ready && !mode.sorry && is_choice(service, index);
@@ -165,7 +165,8 @@ bool stays(const Service& service, std::size_t index) {
     const auto& server = service.servers[index];
     const auto& config = *service.status.config;
     if (status.is_displaced || strands_flows(service, index)) return false;
-    if (!server.serves && !is_draining(status, server)) {
+    const bool returns_with_sessions = server.unconfirmed && server.health != Health::down && server.may_have_sessions;
+    if (!server.serves && !is_draining(status, server) && !returns_with_sessions) {
         if (server.eligibility == Eligibility::out || status.is_sorry) return false;
         if (server.eligibility != Eligibility::ready && config.on_failure == model::OnFailure::weight0) return true;
         if (server.eligibility != Eligibility::ready && !server.is_back && !server.spared_since) return false;
@@ -205,6 +206,8 @@ Shown shown_plain(const Service& service, std::size_t index) {
     const auto& server = service.servers[index];
     if (status.is_leaving) return {ServerState::draining, "removed from the configuration" + connections_left(status)};
     if (status.overrides.admin) return shown_taken_out(status, server);
+    if (server.unconfirmed && server.health != Health::down)
+        return {server.unconfirmed->has_failed ? ServerState::down : ServerState::starting, server.unconfirmed->reason};
     if (status.is_sorry) return shown_sorry(service, server);
     if (server.health == Health::unknown) return {ServerState::starting, "no verdict yet"};
     if (status.is_last_resort && server.serves)
@@ -268,6 +271,8 @@ std::uint8_t last_tier_of(const model::VirtualService& config, const std::array<
 Eligibility eligibility_of(const ServerStatus& status, const Server& server) {
     if (status.is_leaving || status.overrides.admin) return Eligibility::out;
     if (status.deposed_by) return Eligibility::down;
+    if (server.unconfirmed)
+        return server.unconfirmed->has_failed || server.health == Health::down ? Eligibility::down : Eligibility::out;
     if (server.health == Health::down) return status.is_last_resort ? Eligibility::ready : Eligibility::down;
     if (server.health == Health::up || server.in_use) return Eligibility::ready;
     return Eligibility::unknown;
@@ -351,9 +356,12 @@ void ServerSelector::update_health(Service& service, std::size_t index) const {
 void ServerSelector::update_eligibility(Service& service, std::size_t index) {
     auto& status = service.status.servers[index];
     auto& server = service.servers[index];
+    server.unconfirmed.reset();
     if (!status.is_leaving) {
         update_health(service, index);
         apply_findings(slots_, service, index);
+        if (status.overrides.returned)
+            server.unconfirmed = find_unconfirmed(slots_, service, index, *status.overrides.returned);
     }
     if (server.health == Health::down) server.failures.ejection.reset();
     server.eligibility = eligibility_of(status, server);

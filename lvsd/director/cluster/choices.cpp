@@ -38,7 +38,7 @@ const engine::ServerStatus* chosen_server(const engine::ServiceStatus& status) {
 }
 
 bool takes_out(const engine::Overrides& overrides) {
-    return overrides.admin || (overrides.weight && overrides.weight->weight.value() == 0);
+    return overrides.admin || overrides.returned || (overrides.weight && overrides.weight->weight.value() == 0);
 }
 
 }  // namespace

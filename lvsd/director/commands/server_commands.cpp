@@ -42,6 +42,18 @@ bool brings_back(dbus::ServerAction action) {
     return action == enable || action == reinstate;
 }
 
+// An `enable` waits even if it changes nothing, so that a job that repeats it gets the truth again.
+bool awaits_checks(const engine::Engine& engine, const dbus::OverrideServer& command, const engine::ServerId& server) {
+    if (!engine.has_server(server)) return false;
+
+    const auto& status =
+        *std::ranges::find(engine.service(server.first)->servers, server.second, &engine::ServerStatus::address);
+    if (brings_back(command.action)) return !status.checks.empty();
+
+    const bool gives_weight = command.action == dbus::ServerAction::reset_weight || command.weight > 0;
+    return gives_weight && status.overrides.returned;
+}
+
 }  // namespace
 
 cluster::ServerChange ServerCommands::Proposal::change() const {
@@ -84,6 +96,10 @@ void ServerCommands::propose(Time now, Proposal proposal) {
     if (const auto error = error_in(now, proposal)) return out_.add(Reply{proposal.id, *error});
     const auto& command = proposal.command;
     const bool is_harmless = brings_back(command.action) && !proposal.caller.is_limited;
+    if (proposal.caller.is_limited && check_waits_.size() >= kMaxProposals) {
+        out_.refuse(proposal.id, ErrorName::limits_exceeded, "too many commands wait for checks; try again");
+        return;
+    }
     const auto members = cluster_.replica().connected();
     if (command.force || command.is_local || is_harmless || members.empty()) return conclude(now, proposal);
     if (proposals_.size() >= kMaxProposals)
@@ -108,6 +124,18 @@ cluster::ChangeVote ServerCommands::vote_on(Time now, const cluster::ProposeChan
 }
 
 void ServerCommands::update(Time now) {
+    conclude_voted(now);
+
+    for (const auto& ended : check_waits_.update(now)) {
+        if (ended.failure.empty())
+            reply_when_arrived(now, ended.id, ended.servers, ended.is_local);
+        else
+            out_.refuse(ended.id, ErrorName::check_failed,
+                        ended.failure + "; the command stays in force, and the checks go on");
+    }
+}
+
+void ServerCommands::conclude_voted(Time now) {
     const auto is_awaited = [this](const auto& vote) {
         return !vote.second && cluster_.replica().epoch(vote.first) != 0;
     };
@@ -125,10 +153,13 @@ void ServerCommands::update(Time now) {
 void ServerCommands::answer_all() {
     for (const auto& each : std::exchange(proposals_, {}))
         out_.add(Reply{each.id, refuse_for_stop()});
+    for (const auto id : check_waits_.cancel_all())
+        out_.refuse(id, ErrorName::not_ready, "lvsd stops before the checks have passed; repeat the command");
 }
 
 Deadline ServerCommands::deadline() const {
-    return proposals_.empty() ? std::nullopt : Deadline(proposals_.front().deadline);
+    return earliest(
+        {check_waits_.deadline(), proposals_.empty() ? std::nullopt : Deadline(proposals_.front().deadline)});
 }
 
 // `guard` is that of this director's plan. Its refusal comes first.
@@ -178,7 +209,11 @@ void ServerCommands::conclude(Time now, const Proposal& proposal) {
         remove(now, proposal, servers.front());
     else
         give_orders(now, proposal, servers);
-    reply_when_arrived(now, proposal.id, servers, command.is_local);
+
+    if (std::ranges::any_of(servers, [&](const auto& server) { return awaits_checks(engine_, command, server); }))
+        check_waits_.begin(now, proposal.id, command, std::move(servers));
+    else
+        reply_when_arrived(now, proposal.id, servers, command.is_local);
 }
 
 void ServerCommands::give_orders(Time now, const Proposal& proposal, const std::vector<engine::ServerId>& servers) {
@@ -267,6 +302,7 @@ void ServerCommands::run(Time now, const Call& call, const dbus::CountConnection
 }
 
 void ServerCommands::on_message(Time now, const cluster::Envelope& envelope) {
+    check_waits_.on_message(now, envelope);
     if (const auto* proposed = std::get_if<cluster::ProposeChange>(&envelope.message)) {
         config_.update_orders(now);
         cluster_.replica().send(envelope.peer, vote_on(now, *proposed));

@@ -3,6 +3,7 @@
 // The operator's commands to servers (lvsd/dbus/api.md). Pure. Owner: Commands.
 //
 //   rights ─► plan and guard ─► votes of the connected members ─► rights and guard again ─► orders and events
+//   ─► the checks of servers that return (check_waits.hpp)
 //
 // A vote lists the voter's own changes that still wait. If two directors take the last two servers at the same time,
 // at least one therefore knows of the other. A member that is silent for kVoteTimeout has no say.
@@ -14,6 +15,7 @@
 #include <vector>
 
 #include "lvsd/director/cluster/cluster_requests.hpp"
+#include "lvsd/director/commands/check_waits.hpp"
 #include "lvsd/director/commands/replies.hpp"
 #include "lvsd/director/config/running_config.hpp"
 
@@ -32,7 +34,7 @@ public:
     void run(Time now, const Call& call, const dbus::RemoveServer& command);
     void run(Time now, const Call& call, const dbus::CountConnections& command);
     void on_message(Time now, const cluster::Envelope& envelope);
-    void update(Time now);  // ends the changes that have their votes, in their order
+    void update(Time now);  // ends the changes that have their votes, in their order, and those that have their checks
     void answer_all();      // lvsd stops
     [[nodiscard]] Deadline deadline() const;
 
@@ -50,6 +52,7 @@ private:
     [[nodiscard]] std::optional<dbus::Answer> error_in(Time now, const Proposal& proposal) const;
     [[nodiscard]] cluster::ChangeVote vote_on(Time now, const cluster::ProposeChange& proposed) const;
     [[nodiscard]] std::vector<Refusal> refusals_of(Time now, const Proposal& proposal, std::string guard) const;
+    void conclude_voted(Time now);
     void conclude(Time now, const Proposal& proposal);
     void give_orders(Time now, const Proposal& proposal, const std::vector<engine::ServerId>& servers);
     void remove(Time now, const Proposal& proposal, const engine::ServerId& server);
@@ -64,6 +67,7 @@ private:
     Output& out_;
     const engine::Engine& engine_ = config_.engine();
     std::deque<Proposal> proposals_;  // they wait for votes
+    CheckWaits check_waits_{config_.engine(), cluster_.replica()};
 };
 
 }  // namespace lvs::director

@@ -59,7 +59,8 @@ std::string missing_right(const engine::Engine& engine, const dbus::Caller& call
     if (!caller.is_limited) return {};
     const auto only_admins = fmt::format("Only root and members of the group {} may do this", dbus::kGroup);
     const bool drains = command.action == dbus::ServerAction::drain || command.action == dbus::ServerAction::enable;
-    const bool cuts_at_once = command.timeout > Duration{} && command.timeout < std::chrono::seconds(1);
+    const bool cuts_at_once = command.action == dbus::ServerAction::drain && command.timeout > Duration{} &&
+                              command.timeout < std::chrono::seconds(1);
     if (!drains || cuts_at_once || command.force || command.is_local) return only_admins;
     for (const auto& [name, address] : servers_named(engine, command.target)) {
         const auto* service = engine.service(name);

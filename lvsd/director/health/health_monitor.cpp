@@ -15,7 +15,6 @@ void HealthMonitor::on_result(Time now, const CheckResult& result) {
     if (const auto* check = engine_.check(result.id); check != nullptr && check->via_mark && !result.verdict.up)
         out_.add(ReadServices{{ipvs::FwmarkKey{check->target.address.family(), check->via_mark->mark}}});
     engine_.on_verdict(now, result.id, result.verdict, out_.changes());
-    if (auto urgent = engine_.take_urgent_checks(); !urgent.empty()) out_.add(RunChecks{std::move(urgent)});
 }
 
 void HealthMonitor::on_skipped(const CheckSkipped& check) {
@@ -46,6 +45,7 @@ void HealthMonitor::derive(Time now, const Observed& observed) {
         self_check_.configure(engine_.config(), host_.facts().full_nat.is_stock());
         skipped_.forget_removed(engine_);
     }
+    if (auto urgent = engine_.take_urgent_checks(); !urgent.empty()) out_.add(RunChecks{std::move(urgent)});
     if (certificates_.catch_up(config_.generation() + tls_.generation()))
         certificate_error_ = tls_.files().error(engine_.config());
     if (!desired_.is_serving()) return;

@@ -67,7 +67,7 @@ TEST(Director, TheOverridesOfARemovedServerAreShownUntilTheyAreEnded) {
     Rig rig(service("web", 80, "'10.0.0.1:80', '10.0.0.2:80'"));
     (void)rig.command(dbus::OverrideServer{"web/10.0.0.2:80", dbus::ServerAction::drain});
     (void)rig.command(dbus::OverrideServer{"web/10.0.0.2:80", dbus::ServerAction::weight, 3});
-    EXPECT_EQ(rig.director.status({}).daemon.alerts.at(0).summary, "server 10.0.0.2:80 of web is taken out");
+    EXPECT_EQ(rig.director.status({}).services.at(0).servers.at(1).overrides.size(), 2U);
     (void)rig.apply(service("web", 80, "'10.0.0.1:80'"));
     EXPECT_THAT(rig.director.status({}).daemon.absent_overrides, testing::ElementsAre("web/10.0.0.2:80"));
     EXPECT_THAT(rig.director.status({}).daemon.alerts, testing::IsEmpty());

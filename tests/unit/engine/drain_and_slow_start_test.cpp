@@ -438,6 +438,8 @@ TEST(EngineOverride, ADrainCountsNeitherForNorAgainst) {
     EXPECT_EQ(story.server("10.0.0.2:80").state, ServerState::draining);
     EXPECT_THAT(story.verdict("10.0.0.2:80", true), IsEmpty());
     story.admin("10.0.0.2:80", std::nullopt);
+    Changes changes;
+    story.engine.on_run(story.now, story.server("10.0.0.2:80").checks.at(0), {story.now, true}, changes);
     EXPECT_EQ(story.table(), "10.0.0.1:80=1 10.0.0.2:80=1");
 }
 

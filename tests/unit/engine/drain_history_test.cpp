@@ -27,16 +27,14 @@ struct ModelServer {
     bool drains = false, drained = false;
     bool first = true, serves = false;
     std::optional<Time> rises;  // since when
+    bool returns = false;       // no check has run since it came back
+    bool is_in_table = false;
     int configured = 1;
     std::uint8_t tier = 0;
 
     [[nodiscard]] int wanted() const { return weight ? weight->weight.value() : configured; }
-    [[nodiscard]] bool ready() const { return !admin && healthy == true; }
+    [[nodiscard]] bool ready() const { return !admin && !returns && healthy == true; }
 };
-
-bool takes_time(const std::optional<AdminOverride>& admin) {
-    return admin.has_value();
-}
 
 // The service as a whole, written down from the essay of engine.hpp.
 struct Model {
@@ -46,16 +44,23 @@ struct Model {
 
     void set_admin(std::size_t i, std::optional<AdminOverride> value) {
         auto& s = servers.at(i);
-        const bool goes_on = takes_time(s.admin) && takes_time(value);
-        s.drains = takes_time(value);
+        const bool goes_on = s.admin && value;
+        s.drains = value.has_value();
         if (!goes_on) s.drained = false;
+        s.returns = !value && (s.returns || s.admin);
         s.admin = std::move(value);
+    }
+    void set_weight(std::size_t i, std::optional<WeightOverride> value) {
+        auto& s = servers.at(i);
+        const bool had_none = s.wanted() == 0;
+        s.weight = std::move(value);
+        if (had_none && s.wanted() > 0 && !s.admin) s.returns = true;
     }
     void pass(Time now) {
         for (std::size_t i = 0; i < kServers; ++i) {
             auto& s = servers.at(i);
             if (s.admin && s.admin->expires && *s.admin->expires <= now) set_admin(i, std::nullopt);
-            if (s.weight && s.weight->expires && *s.weight->expires <= now) s.weight.reset();
+            if (s.weight && s.weight->expires && *s.weight->expires <= now) set_weight(i, std::nullopt);
             if (s.drains && s.admin->deadline && *s.admin->deadline <= now) s.drained = true;
         }
     }
@@ -64,7 +69,7 @@ struct Model {
     void evaluate(Time now) {
         int total = 0, unknown = 0, ready = 0, weight = 0;
         for (const auto& s : servers) {
-            if (s.admin) continue;
+            if (s.admin || (s.returns && s.healthy != false)) continue;
             ++total;
             unknown += s.healthy ? 0 : 1;
             ready += s.ready() ? 1 : 0;
@@ -80,7 +85,7 @@ struct Model {
             serving += s.serves ? 1 : 0;
         const bool others = serving > 0;
         for (auto& s : servers) {
-            const bool serve = !s.admin && (panic || (s.ready() && !sorry && s.tier <= last));
+            const bool serve = !s.admin && !s.returns && (panic || (s.ready() && !sorry && s.tier <= last));
             if (serve != s.serves) {
                 if (serve && !others && !s.first) revived_ = now;
                 const bool revives = revived_ && now - *revived_ < of.slow_start;
@@ -89,6 +94,7 @@ struct Model {
                 s.first = s.first && !serve;
             }
             s.serves = serve;
+            s.is_in_table = (serve && s.wanted() > 0) || stays(s);
         }
         sorry_served_ = sorry;
     }
@@ -115,6 +121,7 @@ struct Model {
         const bool has_flows = of.protocol == model::Protocol::udp;
         if (s.admin)
             return s.drains && !s.drained && !is_refusing && !(has_flows && leaves_failed && s.healthy == false);
+        if (s.returns && s.healthy != false) return s.is_in_table && !is_refusing;
         return s.serves || s.ready() ? !is_refusing : !leaves_failed;
     }
     [[nodiscard]] std::string table(Time now) const {
@@ -210,6 +217,9 @@ private:
             case 2:
                 s.healthy = pick(3) != 0;
                 engine_.on_verdict(now_, engine_.checks().at(i).id, *s.healthy, "said so", changes_);
+                model_.evaluate(now_);
+                engine_.on_run(now_, engine_.checks().at(i).id, {now_, *s.healthy}, changes_);
+                s.returns = false;
                 break;
             case 3: {
                 std::optional<AdminOverride> word;
@@ -222,7 +232,7 @@ private:
                 std::optional<WeightOverride> word;
                 if (pick(3) != 0) word = WeightOverride{*Weight::make(pick(30)), "so", some_time()};
                 engine_.set_weight(now_, id, word, changes_);
-                s.weight = word;
+                model_.set_weight(i, word);
                 break;
             }
             default:

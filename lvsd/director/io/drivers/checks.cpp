@@ -121,6 +121,7 @@ void Checks::on_status(const checkers::Status& status) {
     CheckRun run{
         status.id, {status.at - status.latency, status.outcome == checkers::Outcome::ok}, {}, status.finding.condition};
     run.run.is_refused = status.is_refused;
+    if (!run.run.passed) run.run.failure = status.reason;
     if (status.against == 0) run.confirmed = {status.state == model::Health::up, status.reason};
     callbacks_.handle(run);
 }
