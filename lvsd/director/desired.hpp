@@ -160,6 +160,8 @@ struct ReadConfig {
     // Present: also compare the files with those at lvsd's own path. Texts with these hashes are no edits.
     std::optional<std::vector<std::uint64_t>> known{};
     model::DraftFiles draft{};  // as in dbus::Apply
+    // Present: also ask the network who has the virtual addresses other than these.
+    std::optional<std::set<IpAddress>> running_addresses{};
 };
 struct WriteFiles {
     cluster::Blob files{};  // a cluster::Bundle for lvsd's own path; null: only the key

@@ -16,6 +16,7 @@
 #include "lvsd/director/full_nat.hpp"
 #include "lvsd/director/handoff.hpp"
 #include "lvsd/director/proxy/proxied_services.hpp"
+#include "lvsd/director/reload/new_addresses.hpp"
 #include "lvsd/director/tls/certificates.hpp"
 #include "lvsd/director/tls/tls.hpp"
 #include "lvsd/model/grants.hpp"
@@ -61,6 +62,7 @@ struct ConfigLoaded {  // answers ReadConfig
     bool has_ipvs = true;                // its module is loaded
     cluster::DiskChange disk{};          // only with ReadConfig::known
     std::vector<preflight::PathFault> path_faults{};
+    AddressProbe address_probe{};  // only with ReadConfig::running_addresses
 };
 struct FilesWritten {                  // answers WriteFiles
     std::string error;                 // "write /etc/lvsd/lvsd.toml: Read-only file system"; empty: done

@@ -9,6 +9,7 @@
 #include <span>
 
 #include "lvsd/cluster/io/bundle_files.hpp"
+#include "lvsd/director/io/address_probe.hpp"
 #include "lvsd/director/io/drivers/certificates.hpp"
 #include "lvsd/director/io/path_faults.hpp"
 #include "lvsd/director/io/run.hpp"
@@ -119,6 +120,8 @@ ConfigLoaded read_all(const ReadConfig& request, const Places& places, const Fil
 ConfigLoaded read_and_compare(const ReadConfig& request, const Places& places, const Files& before) {
     auto out = read_all(request, places, before);
     if (request.files && is_missing(out.files.key)) out.files.key = before.key;  // WriteFiles makes the file
+    if (request.running_addresses && out.loaded.config)
+        out.address_probe = probe_addresses(out.loaded.config->routers, *request.running_addresses);
     if (request.known && out.loaded.diagnostics.empty())
         if (const auto bundle = cluster::decode<cluster::Bundle>(out.files.bundle->text))
             out.disk = cluster::compare_files(*bundle, places.config, *request.known);

@@ -142,6 +142,22 @@ std::string Planner::self_check_error_after(Time now, const Reload& reload, cons
     return check.why();
 }
 
+void Planner::add_address_faults(std::vector<engine::PlanFault>& faults, const model::Config& next,
+                                 const AddressProbe& probe, const Observed& observed) const {
+    std::map<IpAddress, std::string> directors;
+    for (const auto& member : replica_.members())
+        directors.emplace(member.address, member.name);
+    for (const auto& neighbor : observed.neighbors)
+        directors.emplace(neighbor.member.address, neighbor.member.name);
+
+    for (auto& sentence : foreign_addresses(engine_.config(), next, directors, probe))
+        faults.push_back({std::move(sentence)});
+    if (probe.unasked != 0)
+        faults.push_back(
+            {.sentence = fmt::format("there was no time to probe {} of the new virtual addresses", probe.unasked),
+             .needs_force = false});
+}
+
 void Planner::make_plan(Time now, Reload& reload, const Observed& observed, std::vector<engine::Trial> trials) const {
     engine::PlanFacts facts{.kernel = reload.table ? *reload.table : observed.table,
                             .owned = observed.owned,
@@ -163,6 +179,7 @@ void Planner::make_plan(Time now, Reload& reload, const Observed& observed, std:
     }
     const auto resolved = config_.preview(now, reload.next(config_), addresses);
     const auto& next = resolved ? *resolved : reload.next(config_);
+    add_address_faults(facts.faults, next, reload.candidate->address_probe, observed);
     facts.self_check_error = self_check_error_after(now, reload, next, observed, true);
     reload.self_check_error =
         facts.self_check_error.empty() ? "" : self_check_error_after(now, reload, next, observed, false);

@@ -15,9 +15,9 @@ namespace lvs::director {
 
 class Planner {
 public:
-    Planner(const RunningConfig& config, const HostMonitor& host, const TlsAgent& tls, const SelfCheck& self_check,
-            Output& out)
-        : config_(config), host_(host), tls_(tls), self_check_(self_check), out_(out) {}
+    Planner(const RunningConfig& config, const HostMonitor& host, const cluster::Replica& replica, const TlsAgent& tls,
+            const SelfCheck& self_check, Output& out)
+        : config_(config), host_(host), replica_(replica), tls_(tls), self_check_(self_check), out_(out) {}
 
     [[nodiscard]] std::vector<config::Diagnostic> errors_of(const Reload& reload) const;  // empty: it can be planned
     void begin(Time now, Reload& reload);
@@ -29,10 +29,13 @@ private:
     [[nodiscard]] CertificateFiles certificates_after(const Reload& reload) const;
     [[nodiscard]] std::string self_check_error_after(Time now, const Reload& reload, const model::Config& next,
                                                      const Observed& observed, bool guesses) const;
+    void add_address_faults(std::vector<engine::PlanFault>& faults, const model::Config& next,
+                            const AddressProbe& probe, const Observed& observed) const;
     void make_plan(Time now, Reload& reload, const Observed& observed, std::vector<engine::Trial> trials) const;
 
     const RunningConfig& config_;
     const HostMonitor& host_;
+    const cluster::Replica& replica_;
     const TlsAgent& tls_;
     const SelfCheck& self_check_;
     Output& out_;

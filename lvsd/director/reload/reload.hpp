@@ -7,7 +7,8 @@
 //   ─► probing (this machine) ─► commit ─► [switched]
 //
 // Files: reloader.cpp (the queue and the stages), planner.cpp (`resolving` and `trying`), rollouts.cpp (the other directors),
-// new_trackers.cpp (the trackers to try), dry_run_policy.cpp (the trials that a dry run leaves out).
+// new_trackers.cpp (the trackers to try), dry_run_policy.cpp (the trials that a dry run leaves out),
+// new_addresses.cpp (virtual addresses that other hosts have).
 #pragma once
 
 #include <map>

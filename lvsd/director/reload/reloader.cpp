@@ -205,7 +205,12 @@ bool Reloader::begin_loading(Time now, Reload& reload) {
     reload.deadline.reset();
     if (!rollouts_.choose_files(now, reload)) return false;
     reload.stage = Reload::Stage::loading;
-    out_.add(rollouts_.read_request(reload));
+
+    // A user who may not apply must not make lvsd send packets.
+    auto request = rollouts_.read_request(reload);
+    if (reload.reader == Audience::admins && !reload.command.force)
+        request.running_addresses = router_addresses(engine_.config().routers);
+    out_.add(std::move(request));
     return true;
 }
 

@@ -25,7 +25,7 @@ public:
           tls_(tls),
           lifecycle_(lifecycle),
           out_(out),
-          planner_(config, host, tls, self_check, out),
+          planner_(config, host, cluster.replica(), tls, self_check, out),
           rollouts_(config, cluster, tls, out) {}
 
     void start(Time now, ConfigLoaded loaded);  // the first configuration needs no plan

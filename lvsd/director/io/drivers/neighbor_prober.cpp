@@ -16,19 +16,6 @@ namespace {
 
 constexpr int kPacketsPerRound = 1024;
 
-// Not open on a machine without IPv6.
-Fd open_neighbor_discovery(unsigned interface) {
-    Fd out(::socket(AF_INET6, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_ICMPV6));
-    icmp6_filter filter{};
-    ICMP6_FILTER_SETBLOCKALL(&filter);
-    ICMP6_FILTER_SETPASS(ND_NEIGHBOR_ADVERT, &filter);
-    const bool is_set = out && ::setsockopt(out.get(), IPPROTO_ICMPV6, ICMP6_FILTER, &filter, sizeof filter) == 0 &&
-                        set_option(out.get(), SOL_SOCKET, SO_BINDTOIFINDEX, static_cast<int>(interface)) &&
-                        set_option(out.get(), IPPROTO_IPV6, IPV6_UNICAST_HOPS, 255);
-    if (!is_set) return {};
-    return out;
-}
-
 // RFC 4861 7.3.1
 void solicit(const Fd& icmp, unsigned interface, const IpAddress& neighbor) {
     nd_neighbor_solicit message{};
@@ -48,6 +35,18 @@ void receive_advertisements(const Fd& icmp, Neighbors& neighbors) {
 }
 
 }  // namespace
+
+Fd open_neighbor_discovery(unsigned interface) {
+    Fd out(::socket(AF_INET6, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_ICMPV6));
+    icmp6_filter filter{};
+    ICMP6_FILTER_SETBLOCKALL(&filter);
+    ICMP6_FILTER_SETPASS(ND_NEIGHBOR_ADVERT, &filter);
+    const bool is_set = out && ::setsockopt(out.get(), IPPROTO_ICMPV6, ICMP6_FILTER, &filter, sizeof filter) == 0 &&
+                        set_option(out.get(), SOL_SOCKET, SO_BINDTOIFINDEX, static_cast<int>(interface)) &&
+                        set_option(out.get(), IPPROTO_IPV6, IPV6_UNICAST_HOPS, 255);
+    if (!is_set) return {};
+    return out;
+}
 
 void NeighborProber::reconcile(const Probes& probes) {
     const bool was_idle = probes_.interfaces.empty();

@@ -15,6 +15,9 @@
 
 namespace lvs::director {
 
+// Opens an ICMPv6 socket that receives the neighbor advertisements of one interface. It is not open on a machine without IPv6.
+[[nodiscard]] Fd open_neighbor_discovery(unsigned interface);
+
 class NeighborProber {
 public:
     NeighborProber(asio::io_context& loop, std::function<void(Input)> handle)
