@@ -282,7 +282,9 @@ void World::check_status(Host& host) {
     for (const auto& service : status.services)
         visible += static_cast<std::size_t>(
             std::ranges::count_if(service.servers, [](const auto& each) { return !each.overrides.empty(); }));
-    if (host.daemon->is_idle() && visible < desired.handoff->overrides.size()) fail(host, "an override is not visible");
+    const auto is_override = [](const auto& entry) { return entry.second.admin || entry.second.weight; };
+    const auto stored = static_cast<std::size_t>(std::ranges::count_if(desired.handoff->overrides, is_override));
+    if (host.daemon->is_idle() && visible < stored) fail(host, "an override is not visible");
     for (std::size_t i = 0; i < desired.config->services.size(); ++i)
         each_server(desired.config->services[i], [&](const model::RealServer& server) {
             const auto given = host.overrides.find(name_of(desired.config->services[i], server));

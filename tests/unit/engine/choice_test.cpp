@@ -91,6 +91,7 @@ TEST_F(OneServer, OverridesMoveTheChoiceAtOnce) {
     take_out(0, AdminOverride{});
     EXPECT_EQ(shown(), "10.0.0.2:80=1; up: draining up standby");
     take_out(0, std::nullopt);
+    engine.on_run(now, status().servers[0].checks.front(), {now, true}, changes);
     EXPECT_EQ(dests(engine, kVip), "10.0.0.2:80=1");
     engine.set_weight(now, {"db", of.servers[1].address}, WeightOverride{Weight::of(0), "", {}}, changes);
     EXPECT_EQ(dests(engine, kVip), "10.0.0.1:80=1");
