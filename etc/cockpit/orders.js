@@ -28,7 +28,6 @@ const ORDERS = {
         send: (target, given, mode) => command("Rollback", "ua{sv}", Number(target), rollout(given, mode))},
     "keep": {question: target => `Keep configuration #${target}?`, send: () => command("Confirm", "")},
     "drain": override("drain", "why"),
-    "maintenance": override("maintenance", "why"),
     "weight": override("weight", "weight", "why"),
     "enable": override("enable"),
     "reset-weight": override("reset-weight"),

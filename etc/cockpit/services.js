@@ -29,7 +29,7 @@ const part = (title, columns, items, ...orders) => [element("header", {}, elemen
 function serverState(server, now) {
     const overrides = server.overrides.map(each => remark([each.kind === "weight" && `weight ${each.weight}`, each.reason,
         each.local && "only on this director", each.expires_us && `ends in ${span(each.expires_us - now)}`].filter(Boolean).join(", ")));
-    const isTakenOut = ["draining", "drained", "maintenance"].includes(server.state) && server.overrides.length;
+    const isTakenOut = ["draining", "drained"].includes(server.state) && server.overrides.length;
     const isTroubled = server.pools.some(each => each.outlier || each.down);
     return [...stateOf(server, now), isTakenOut ? "" : remark(server.reason, isTroubled ? "warning" : "dim"), ...overrides];
 }
@@ -38,7 +38,7 @@ function serverOrders(service, {address, overrides, added, sorry}) {
     if (sorry) return [];
     const target = `${service.name}/${address}`;
     const out = overrides.some(each => each.kind !== "weight") ? [order("Enable", "enable", target)]
-        : [order("Drain", "drain", target), order("Maintenance", "maintenance", target)];
+        : [order("Drain", "drain", target)];
     out.push(overrides.some(each => each.kind === "weight") ? order("Reset weight", "reset-weight", target) : order("Weight", "weight", target));
     return added ? [...out, order("Remove", "remove-server", target)] : out;
 }

@@ -45,8 +45,9 @@ struct Successor {
 };
 
 constexpr Successor kSuccessors[] = {
-    {"watch", "lvsctl events --follow"}, {"services", "lvsctl status [NAME]"}, {"checks", "lvsctl status NAME"},
-    {"maintenance", "lvsctl drain"},     {"disable", "lvsctl drain --now"},    {"reinstate", "lvsctl enable"},
+    {"watch", "lvsctl events --follow"}, {"services", "lvsctl status [NAME]"},
+    {"checks", "lvsctl status NAME"},    {"maintenance", "lvsctl drain"},
+    {"disable", "lvsctl drain --now"},   {"reinstate", "lvsctl enable --reinstate"},
     {"config new", "lvsd run --print"},
 };
 

@@ -232,24 +232,25 @@ class Operator:
         self.servers.toggle(number)
         self.excuse(lambda slot, server: server == number and slot[2] == MARKED)  # it could have UDP flows, so it is removed
 
-    def command(self, action: str, slot, number: int) -> None:
+    def command(self, action: str, slot, number: int, then: str = "") -> None:
         """The directors share a key, so one of them tells the others."""
-        self.units[len(self.steps) % len(self.units)].lvsctl(f"{action} '{self.services[slot].name}/{self.server_of(slot, number)}'")
+        self.units[len(self.steps) % len(self.units)].lvsctl(f"{action} '{self.services[slot].name}/{self.server_of(slot, number)}' {then}")
 
     def enable(self, slot, *numbers: int) -> None:
         for number in numbers:
             self.services[slot].taken_out.remove(number)
-            self.command("enable", slot, number)
+            is_dead = number not in self.servers.health  # then the drain ends, but the command may fail
+            self.command("enable", slot, number, "--timeout 1s || true" if is_dead else "")
 
     def override(self) -> None:
         slot, service = self.random.choice(list(self.services.items()))
         number = self.random.choice([*service.weights, *service.taken_out])
-        action = "enable" if number in service.taken_out else self.random.choice(["drain", "maintenance", "disable"])
+        action = "enable" if number in service.taken_out else self.random.choice(["drain", "drain", "drain --now"])
         self.note(f"{action} {slot} {number}")
         if action == "enable":
             return self.enable(slot, number)
         service.taken_out.add(number)
-        self.excuse(lambda *key: action == "disable" and key == (slot, number))
+        self.excuse(lambda *key: action == "drain --now" and key == (slot, number))
         self.command(f"{action} --force", slot, number)
 
     def restart(self) -> None:

@@ -266,7 +266,7 @@ def test_a_rolling_deploy_waits_for_connections_and_fails_no_request(site):
 @pytest.mark.parametrize("address, reason", [("192.0.2.11", "Somebody else"), ("192.0.2.12", "no other server")])
 def test_a_deploy_refuses_an_unsafe_drain(site, address, reason):
     before = app_started(site.machines["s1"])
-    site.directors[0].run("lvsctl", "maintenance", address)
+    site.directors[0].run("lvsctl", "drain", address)
     try:
         output = site.play(DEPLOY, succeeds=False)
     finally:

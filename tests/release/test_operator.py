@@ -272,7 +272,7 @@ def test_only_an_outage_pages(pair):
 
 @pytest.mark.parametrize("way", ["restore", "join"])
 def test_a_rebuilt_director_gets_everything_back(site, way):
-    sh(site.d1, f"lvsctl backup /root/{way}.tar.gz; lvsctl maintenance site/web-1 --reason 'before the {way}'; lvsctl switchover")
+    sh(site.d1, f"lvsctl backup /root/{way}.tar.gz; lvsctl drain site/web-1 --reason 'before the {way}'; lvsctl switchover")
     sh(site.d1, "dpkg --purge lvsd; rm -rf /etc/ssl/shop; dpkg -i /root/lvsd.deb")
     if way == "restore":
         sh(site.d1, "lvsctl restore /root/restore.tar.gz; systemctl enable --now lvsd")

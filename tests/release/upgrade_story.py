@@ -68,9 +68,9 @@ header_timeout = "30s"
 routes = [{{ path = "/", servers = ["10.78.0.13:80", "10.78.0.14:80"] }}]
 check = {{ kind = "http", interval = "5s", timeout = "4s" }}
 """
-COMMANDS_OF_THE_OPERATOR = """lvsctl disable dr/10.77.0.12:80 --reason repair; lvsctl maintenance site/10.78.0.14:80
+COMMANDS_OF_THE_OPERATOR = """lvsctl drain --now dr/10.77.0.12:80 --reason repair; lvsctl drain site/10.78.0.14:80
                               lvsctl weight nat/10.78.0.13:80 7"""
-OVERRIDES = {("dr", "10.77.0.12:80", "disabled", 0), ("site", "10.78.0.14:80", "maintenance", 0), ("nat", "10.78.0.13:80", "weight", 7)}
+OVERRIDES = {("dr", "10.77.0.12:80", "draining", 0), ("site", "10.78.0.14:80", "draining", 0), ("nat", "10.78.0.13:80", "weight", 7)}
 ANSWERING = {IPVS_ENDS[0]: {"s1"}, IPVS_ENDS[1]: {"s3", "s4"}, ROUTE_END: {"s3"}}
 
 

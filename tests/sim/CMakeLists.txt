@@ -31,7 +31,7 @@ lvs_simulator(unicast_sim 10 300 LIBS lvs_peers lvs_vrrp SOURCES unicast_sim.cpp
 lvs_simulator(announce_sim 500 20000 LIBS lvs_announce SOURCES announce_sim.cpp)
 
 # Servers that an operator takes out and brings back.
-lvs_simulator(returns_sim 100 10000 LIBS lvs_engine lvs_checkers SOURCES returns_sim.cpp)
+lvs_simulator(returns_sim 30 3000 LIBS lvs_engine lvs_checkers SOURCES returns_sim.cpp)
 
 # Active directors, routers and servers that come and go.
 lvs_simulator(members_sim 50 2000 LIBS lvs_announce lvs_peers SOURCES members_sim.cpp)

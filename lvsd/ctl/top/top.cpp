@@ -74,8 +74,12 @@ std::optional<MethodCall> Top::on_key(int key) {
     if (const auto order = std::exchange(pending_, {})) {
         if (key != 'y') return std::nullopt;
         note_ = {fmt::format("done: {} {}", order->action, order->server), Style::good};
-        return MethodCall{"OverrideServer",
-                          {order->server, order->action, CallOptions{{"reason", std::string("by lvsctl top")}}}};
+
+        // The screen stands still while lvsd waits for the checks of the server.
+        constexpr std::uint64_t kCheckWaitUs = 3'000'000;
+        CallOptions options{{"reason", std::string("by lvsctl top")}};
+        if (order->action == "enable") options["timeout_us"] = kCheckWaitUs;
+        return MethodCall{"OverrideServer", {order->server, order->action, options}};
     }
     if (is_typing_)
         on_filter_key(key);

@@ -82,8 +82,9 @@ class Events:
     def drain(self, director: Director) -> None:
         verb, server = ("undrain", self.site.drained) if self.site.drained else ("drain", self.random.choice(self.site.servers).name)
         self._say(f"{verb} {server} on {director.node.name}")
+        may_fail = verb == "undrain" and server == self.site.dead  # the drain ends all the same
         for link in (0, 1):
-            director.lvsctl(f"{verb} {self.cluster[server].address(link=link)}")
+            director.lvsctl(f"{verb} {self.cluster[server].address(link=link)}" + (" --timeout 1s || true" if may_fail else ""))
         self.site.drained = "" if self.site.drained else server
 
     def renewed_certificate(self, director: Director) -> None:

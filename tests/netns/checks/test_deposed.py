@@ -65,12 +65,12 @@ def test_a_former_primary_waits_for_the_operator(cluster):
     director.stop()
     director.start()
     wait_states(director, "standby down")
-    assert wait_alert(director, "deposed")["command"].endswith("lvsctl reinstate 'db/10.77.0.11:6379'")
+    assert wait_alert(director, "deposed")["command"].endswith("lvsctl enable --reinstate 'db/10.77.0.11:6379'")
     assert "the only primary is deposed" in wait_alert(director, "service-down")["detail"]
     lvsctl(director, "enable", "db/10.77.0.11:6379")
     assert not writes(director)
 
-    assert [json.loads(lvsctl(director, "reinstate", "db/10.77.0.11:6379", "--json"))["changed"] for _ in range(2)] == [True, False]
+    assert [json.loads(lvsctl(director, "enable", "--reinstate", "db/10.77.0.11:6379", "--json"))["changed"] for _ in range(2)] == [True, False]
     wait_for(lambda: writes(director), 30, "s1 takes writes")
     assert [each["deposed"] for each in director.status()["services"][0]["servers"]] == [False, True]
     redis(s2, "--replicaof", s1.address(), "6379")
@@ -90,7 +90,7 @@ def test_a_director_that_starts_before_two_primaries_does_not_guess(cluster, has
     wait_alert(director, "two-primaries")
     assert not writes(director)
     assert "until only one can be the primary" in wait_alert(director, "service-down")["detail"]
-    lvsctl(director, "disable", "db/10.77.0.11:6379")
+    lvsctl(director, "drain", "--now", "db/10.77.0.11:6379")
     wait_for(lambda: writes(director), 30, "s2 takes writes")
     assert director.status()["services"][0]["servers"][0]["deposed"]
 
@@ -191,17 +191,17 @@ def test_a_primary_without_select_one_gets_a_warning(cluster, select):
 
 
 @pytest.mark.parametrize("is_promoted", [True, False], ids=["promoted", "detached"])
-def test_a_server_in_maintenance_deposes_only_a_primary_that_failed_before(cluster, is_promoted):
+def test_a_drained_server_deposes_only_a_primary_that_failed_before(cluster, is_promoted):
     s1, s2 = cluster["s1"], cluster["s2"]
     first, _ = redis(s1), redis(s2, "--replicaof", s1.address(), "6379")
     director = Director(cluster["d1"], CONFIG).start()
     wait_states(director, "up standby")
-    lvsctl(director, "maintenance", "db/10.77.0.12:6379")
+    lvsctl(director, "drain", "--now", "db/10.77.0.12:6379")
     if not is_promoted:
         s2.run(["redis-cli", "replicaof", "no", "one"])
         wait_for(lambda: "2 servers of db say" in director.log(), 30, "the log has the alert")
     first.stop()
-    wait_states(director, "down maintenance")
+    wait_states(director, "down drained")
     s2.run(["redis-cli", "replicaof", "no", "one"])
     wait_for(lambda: director.status()["services"][0]["servers"][1]["checks"][0]["state"] == "up", 30, "s2 claims the role")
     redis(s1)

@@ -195,7 +195,7 @@ def test_the_state_in_force_comes_back_and_a_stranger_becomes_a_clone(make_clust
     text = (f'[virtual_service.s]\naddress = "127.0.0.1:443"\ncertificates = ["{self_signed(tmp_path / "a.pem", "DNS:a.test")}"]\n'
             'routes = [{ servers = ["10.9.0.1:80"] }]\n')
     first, second = make_members([cluster["d1"], cluster["d2"]], text)
-    first.lvsctl("maintenance", "--force", "10.9.0.1:80")
+    first.lvsctl("drain", "--now", "--force", "10.9.0.1:80")
     first.config.write_text("half of an edit")
     assert "not in force" in first.lvsctl("backup", archive).stdout
     assert "stop it first" in first.refusal("restore", "--force", archive)
@@ -204,7 +204,7 @@ def test_the_state_in_force_comes_back_and_a_stranger_becomes_a_clone(make_clust
     assert "as a clone" in stranger.lvsctl("restore", archive, "--config", stranger.config, "--state-dir", stranger.state).stdout
     assert stranger.config.read_text() == text
     stranger.start()
-    wait_for(lambda: stranger.servers("s") == {"10.9.0.1:80": "maintenance"}, 20, "the override is back")
+    wait_for(lambda: stranger.servers("s") == {"10.9.0.1:80": "drained"}, 20, "the override is back")
     assert not stranger.json("cluster")["replicates"] and second.connected() == ["d1"]
 
 

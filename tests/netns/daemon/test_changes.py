@@ -37,7 +37,7 @@ def events_of(member, user="alice") -> str:
 
 def test_the_last_server_of_a_route_needs_force(alone):
     assert f"~ server {ONE} of site: up -> draining" in alone.lvsctl("drain", ONE, "--dry-run", "--wait").stdout
-    for words in (["drain", API], ["disable", API], ["maintenance", API], ["weight", API, "0"], ["drain", "127.0.0.1", "--local"]):
+    for words in (["drain", API], ["drain", "--now", API], ["weight", API, "0"], ["drain", "127.0.0.1", "--local"]):
         assert "would have no server" in alone.refusal(*words)
         assert "d1 would refuse" in alone.refusal(*words, "--dry-run")
         assert alone.json(*words, "--dry-run", "--force")["changed"] is False
@@ -199,7 +199,7 @@ def test_a_dry_run_sends_no_password_to_a_new_address(alone, tmp_path):
 
 def test_other_directors_have_a_say_and_learn_the_user(rig):  # noqa: F811
     first, second = rig.members()
-    second.lvsctl("disable", S2, "--local")
+    second.lvsctl("drain", "--now", S2, "--local")
     assert "d2 would refuse: web would have no server" in first.refusal("drain", S1, "--dry-run")
     assert "d2 refuses: web would have no server" in first.refusal("drain", S1)
     assert overrides(first) == overrides(second) == []

@@ -39,7 +39,7 @@ def test_a_token_gives_the_key_the_files_and_the_overrides_once(rig):
     first.config.write_text('include = ["conf.d/*.toml"]\n')
     first.start()
     assert "is in no cluster" in first.lvsctl("cluster").stdout
-    first.lvsctl("disable", f"web/{S1}", "--reason", "before the cluster")
+    first.lvsctl("drain", "--now", f"web/{S1}", "--reason", "before the cluster")
     second, third = Member(rig.cluster["d2"], "# my notes\n").start(), Member(rig.cluster["d3"], "").start()
     invitation = first.invitation()
     assert invitation[0] == rig.cluster["d1"].address()
@@ -110,7 +110,7 @@ def test_a_new_key_in_the_files_locks_the_former_one_out(rig):
         key.write_text("a key that only two directors have\n")
         member.accept(member.config.read_text())
     wait_for(lambda: [each.connected() for each in (first, second, third)] == [["d2"], ["d1"], []], 20, "d3 is locked out")
-    assert "NOT YET on d1, d2" in third.lvsctl("disable", f"web/{S1}").stdout
+    assert "NOT YET on d1, d2" in third.lvsctl("drain", "--now", f"web/{S1}").stdout
     assert overrides(first) == overrides(second) == []
 
 
@@ -144,7 +144,7 @@ def test_a_removed_member_is_locked_out_and_no_session_ends(rig):
     assert end.recv(100) == b"still here"
     third.start()
     wait_for(lambda: {each["reason"] for each in third.json("cluster")["members"]} == {"it has another key"}, 20, "it is refused")
-    third.lvsctl("disable", f"web/{S1}")
+    third.lvsctl("drain", "--now", f"web/{S1}")
     assert overrides(first) == []
     wait_for(lambda: "needs the key of the other" in third.screen(), 20, "its status names the cure")
     assert "would lose overrides" in third.join(second.invitation(), status=1)

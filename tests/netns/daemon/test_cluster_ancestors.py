@@ -153,12 +153,12 @@ def test_the_way_back_works_after_a_failed_rekey(rig):
 
 def test_a_clock_that_is_ahead_ends_no_override(rig):
     first, second = pair(rig)
-    first.lvsctl("maintenance", f"web/{S1}", "--for", "1h")
+    first.lvsctl("drain", f"web/{S1}", "--for", "1h")
     library = second.node.directory / "clock.so"
     second.node.run(["cc", "-shared", "-fPIC", "-xc", "-o", library, "-"], input=TWO_HOURS_AHEAD)
     start_under(second, "env", f"LD_PRELOAD={library}")
     wait_connected([first, second])
-    wait_for(lambda: overrides(first) == overrides(second) == ["maintenance"], 20, "both have it")
+    wait_for(lambda: overrides(first) == overrides(second) == ["draining"], 20, "both have it")
     assert second.status()["taken_us"] > first.status()["taken_us"] + 3600 * 10**6
 
 

@@ -71,20 +71,20 @@ def test_a_local_override_stays_here_until_the_next_order(rig):
     first, second = rig.members()
     first.lvsctl("drain", f"web/{S1}")
     second.lvsctl("enable", f"web/{S1}", "--local")
-    second.lvsctl("disable", f"web/{S2}", "--local")
+    second.lvsctl("drain", "--now", f"web/{S2}", "--local")
     second.restart()
     wait_connected([first, second])
     assert [overrides(first, S1), overrides(first, S2)] == [["draining"], []]
-    assert [overrides(second, S1), overrides(second, S2)] == [[], ["disabled"]]
+    assert [overrides(second, S1), overrides(second, S2)] == [[], ["draining"]]
     assert "only on this director" in second.lvsctl("servers").stdout
     first.lvsctl("enable", f"web/{S2}")
-    first.lvsctl("maintenance", f"web/{S1}")
-    assert [overrides(second, S1), overrides(second, S2)] == [["maintenance"], []]
+    first.lvsctl("drain", f"web/{S1}")
+    assert [overrides(second, S1), overrides(second, S2)] == [["draining"], []]
 
 
 def test_after_a_partition_all_agree_and_no_drain_is_lost(rig):
     first, second = rig.members()
-    first.lvsctl("disable", f"web/{S2}")
+    first.lvsctl("drain", "--now", f"web/{S2}")
     cut(second)
     first.lvsctl("drain", "--force", f"web/{S1}")
     for action in (["drain", "--force"], ["undrain"]):  # later, and without knowing of the first drain

@@ -54,8 +54,8 @@ def test_a_drain_of_the_last_server_has_a_warning(make_cluster):
     other = f"{NETWORK.named('s1').address()}:81"
     director = Member(make_cluster(NETWORK)["d1"], config().replace(f'"{SERVER}"', f'"{SERVER}", "{other}"')).start()
     assert director.lvsctl("drain", other).stderr == ""
-    for verb in ("drain", "disable", "maintenance"):
-        assert "no server of web is up now" in director.lvsctl(verb, SERVER, "--force").stderr
+    for words in (["drain"], ["drain", "--now"]):
+        assert "no server of web is up now" in director.lvsctl(*words, SERVER, "--force").stderr
         assert director.lvsctl("enable", SERVER).stderr == ""
 
 

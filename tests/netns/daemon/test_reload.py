@@ -165,19 +165,19 @@ def test_a_rename_keeps_the_role_and_the_hold(node):
 
 def test_an_override_follows_its_service_through_a_swap_of_names(director):
     director.accept(service() + service("other", 8081))
-    ctl(director, "maintenance", "--force", f"web/{SERVER}")
+    ctl(director, "drain", "--now", "--force", f"web/{SERVER}")
     director.config.write_text(service("other") + service("web", 8081))
     director.restart()
     director.wait_servers("web", {SERVER: "up"})
-    assert director.servers("other") == {SERVER: "maintenance"}
+    assert director.servers("other") == {SERVER: "drained"}
 
 
 def test_a_cut_state_file_keeps_its_lines_and_raises_an_alert(director):
-    ctl(director, "maintenance", "--force", f"web/{SERVER}")
+    ctl(director, "drain", "--now", "--force", f"web/{SERVER}")
     director.stop()
     file = director.state / "handoff"
     os.truncate(file, file.stat().st_size - 3)
-    director.start().wait_servers("web", {SERVER: "maintenance"})
+    director.start().wait_servers("web", {SERVER: "drained"})
     assert "state-file" in alerts(director)
     wait_for(lambda: all(map(json.loads, file.read_text().splitlines())) if file.read_text().endswith("\n") else False,
              20, "the file is whole again")
@@ -188,11 +188,11 @@ def test_a_cut_state_file_keeps_its_lines_and_raises_an_alert(director):
 def test_an_unwritable_state_is_written_when_it_can_be(director):
     obstacle = director.state / "handoff.new"
     wait_for(lambda: obstacle.mkdir() is None, 20, "no write is under way")
-    ctl(director, "maintenance", "--force", f"web/{SERVER}")
+    ctl(director, "drain", "--now", "--force", f"web/{SERVER}")
     wait_for(lambda: "state-file" in alerts(director), 20, "the alert")
-    director.restart().wait_servers("web", {SERVER: "maintenance"})
+    director.restart().wait_servers("web", {SERVER: "drained"})
     obstacle.rmdir()
-    wait_for(lambda: "maintenance" in (director.state / "handoff").read_text(), 20, "it is stored")
+    wait_for(lambda: "draining" in (director.state / "handoff").read_text(), 20, "it is stored")
     wait_for(lambda: "state-file" not in alerts(director), 20, "the alert has ended")
 
 
@@ -203,19 +203,19 @@ def test_an_unwritable_state_outlives_a_restart_without_a_lease(director, end):
     with open_request(director):  # so the state directory does not know the proxy that has it
         director.config.write_text('[global]\nrestart_lease = "0s"\n' + service())
         director.restart().wait_servers("web", {SERVER: "up"})
-        ctl(director, "maintenance", "--force", f"web/{SERVER}")
+        ctl(director, "drain", "--now", "--force", f"web/{SERVER}")
         director.process.stop(end)
-        director.start().wait_servers("web", {SERVER: "maintenance"})
+        director.start().wait_servers("web", {SERVER: "drained"})
         assert director.stop() == 0
         wait_for(lambda: not director.node.pids(), 20, "no process is left")
     assert not list(director.node.directory.glob("*.handoff"))
 
 
 def test_a_spare_state_counts_only_where_no_other_user_can_write(director):
-    ctl(director, "maintenance", "--force", f"web/{SERVER}")
+    ctl(director, "drain", "--now", "--force", f"web/{SERVER}")
     director.stop()
     text = (director.state / "handoff").read_text()
-    for mode, state in ((0o1777, "up"), (0o755, "maintenance")):
+    for mode, state in ((0o1777, "up"), (0o755, "drained")):
         shutil.rmtree(director.state)
         Path(f"{director.socket}.handoff").write_text(text)
         director.socket.parent.chmod(mode)
@@ -233,17 +233,17 @@ def test_a_pipe_in_place_of_the_state_file_is_replaced(node, server):
 
 
 def test_a_removed_state_directory_is_written_again_at_a_stop(director):
-    ctl(director, "maintenance", "--force", f"web/{SERVER}")
+    ctl(director, "drain", "--now", "--force", f"web/{SERVER}")
     shutil.rmtree(director.state)
     director.stop()
-    director.start().wait_servers("web", {SERVER: "maintenance"})
+    director.start().wait_servers("web", {SERVER: "drained"})
 
 
 @pytest.mark.parametrize("damage", [shutil.rmtree, lambda state: (state / "handoff").write_text("x")], ids=["removed", "changed"])
 def test_a_state_that_another_program_destroys_is_written_again(director, damage):
-    ctl(director, "maintenance", "--force", f"web/{SERVER}")
+    ctl(director, "drain", "--now", "--force", f"web/{SERVER}")
     damage(director.state)
-    wait_for(lambda: "maintenance" in (director.state / "handoff").read_text(), 20, "it is stored again")
+    wait_for(lambda: "draining" in (director.state / "handoff").read_text(), 20, "it is stored again")
 
 
 def test_the_hold_of_a_removed_router_is_shown_until_it_is_released(director):
@@ -314,7 +314,7 @@ def test_a_drain_counts_the_requests_from_before_a_removal(director, server, bet
         ctl(director, "drain", "--force", f"web/{SERVER}")
         wait_for(lambda: "1 connections left" in reason(), 20, "it counts")
         server.close()
-        wait_for(lambda: reason().startswith("drained"), 20, "the request has ended")
+        director.wait_servers("web", {SERVER: "drained"})
 
 
 def test_a_former_proxy_delays_a_drain_and_ends_with_a_stop(director):

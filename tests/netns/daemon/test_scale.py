@@ -136,7 +136,8 @@ def test_top_finds_a_server_among_ten_thousand_and_drains_it(director):
         wait_for(lambda: director.servers("s1234")["10.4.234.2:80"] == "drained", 60, "it has no connections, so its drain ends")
         assert [server for server, state in director.servers("s1234").items() if state != "up"] == ["10.4.234.2:80"]
         top.resize(120, 40)
-        top.shows("drained: by lvsctl top")
+        top.shows("drained")
+        top.shows("by lvsctl top")
         director.stop()
         top.shows("lvsd does not answer", "10.4.234.2:80")
         top.type("q")

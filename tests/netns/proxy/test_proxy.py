@@ -172,7 +172,7 @@ def test_a_server_that_fails_gets_no_requests(cluster):
     wait_for(lambda: get(cluster, "a").startswith("503 "), 20, "nobody is left")
     start_nginx(cluster["s2"], cluster.folder / "s2")
     wait_for(lambda: get(cluster, "a").startswith("s2 "), 20, "the server is back")
-    director.node.run(["lvsctl", "--socket", director.socket, "disable", "--force", f"site/{S2}:80"])
+    director.node.run(["lvsctl", "--socket", director.socket, "drain", "--now", "--force", f"site/{S2}:80"])
     wait_for(lambda: get(cluster, "a").startswith("503 "), 20, "the operator has taken it out")
 
 

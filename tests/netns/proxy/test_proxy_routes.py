@@ -21,7 +21,7 @@ ONE, TWO = f'"{S1}:80"', f'"{S2}:80"'
 def test_a_route_uses_its_backup_while_another_route_has_a_server(cluster):
     backup = f'{{ address = {TWO}, tier = 1 }}'
     director = start(cluster, service([f'{{ host = "a", servers = ["{S1}:82", {backup}] }}', f"{{ servers = [{ONE}, {backup}] }}"]))
-    lvsctl(director, "disable", f"site/{S1}:82")
+    lvsctl(director, "drain", "--now", f"site/{S1}:82")
     wait_for(lambda: get(cluster, "a").startswith("s2 "), 30, "the backup serves its route")
     assert {get(cluster, "b")[:2] for _ in range(4)} == {"s1"}
     assert director.servers("site")[f"{S2}:80"] == "up"

@@ -104,13 +104,13 @@ def test_a_cookie_keeps_the_server_until_it_leaves(cluster):
 
     (first,) = names()
     other, target = ("s2", f"site/{S1}:8080") if first == "s1" else ("s1", f"site/{S2}:8080")
-    lvsctl(director, "disable", target)
+    lvsctl(director, "drain", "--now", target)
     wait_for(lambda: names() == {other}, 20, "the client gets the other server")
     lvsctl(director, "enable", target)
     restart_processes(director)
     assert names() == {other}
     for address in (S1, S2):
-        lvsctl(director, "disable", "--force", f"site/{address}:8080")
+        lvsctl(director, "drain", "--now", "--force", f"site/{address}:8080")
     wait_for(lambda: curl(cluster, "-w", "%{http_code} %{content_type}", f"http://{VIP}/").stdout ==
              "<h1>\nSoon</h1>503 text/html; charset=utf-8", 20, "clients get the maintenance page")
 

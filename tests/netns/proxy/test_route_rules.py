@@ -277,8 +277,8 @@ def test_routes_follow_addresses_and_srv_records_and_keep_them_through_an_outage
     wait_for(lambda: len(director.servers("site")) == 5, 20, "both names have their servers")
     wait_for(lambda: (reached("/"), reached("/srv")) == ({("s1", 8080), ("s2", 8080)}, {("s1", 8081), ("s1", 8008)}), 20, "all of tier 0 serve")
     assert f"web {site.s2}:8080" in director.screen("site") and director.alerts() == []
-    director.lvsctl("disable", "site/s1.lab")
-    director.lvsctl("disable", f"site/{site.s1}:8080")
+    director.lvsctl("drain", "--now", "site/s1.lab")
+    director.lvsctl("drain", "--now", f"site/{site.s1}:8080")
     wait_for(lambda: (reached("/"), reached("/srv")) == ({("s2", 8080)}, {("s3", 8081)}), 20, "the next tier serves")
     started[-1].stop(signal.SIGKILL)
     wait_for(lambda: sum(each.startswith("host-name") for each in director.alerts()) == 2, 30, "both names have an alert")
@@ -320,5 +320,5 @@ def test_a_failing_and_a_slow_server_are_shown_and_then_ejected(site):
     assert f'lvsd_server_responses_total{{service="site",server="{site.s1}:8080",name="web-s1",pool="shop",status="5xx"}} 0' in text
     director.accept(site.text(keys + "passive_check = true\n" + metrics))
     wait_for(lambda: set(load()) == {"s1"}, 30, "only the good server is left")
-    director.lvsctl("disable", "web-s1")
+    director.lvsctl("drain", "--now", "web-s1")
     wait_for(lambda: set(load()) == {"s2", "s3"}, 30, "bad servers are better than none")

@@ -284,7 +284,7 @@ def test_a_restart_ends_no_session_and_loses_none_from_sight(rig):
         wait_for(lambda: rig.server(address)["reason"].endswith("1 connections left"), PATIENCE, "the drain counts the session")
     assert_works(*held["s2"])
     abort(held["s2"][0])
-    wait_for(lambda: "drained" in rig.server(S2)["reason"], PATIENCE, "the drain has ended")
+    wait_for(lambda: rig.server(S2)["state"] == "drained", PATIENCE, "the drain has ended")
     assert_works(*held["s3"])
     director.accept(without.replace(f'"{S1}"', f'"{S3}"').replace('"1h"', '"1s"'))
     director.config.write_text(service(address=f'address = "{VIP}:1"', name="other"))

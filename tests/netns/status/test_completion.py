@@ -26,7 +26,7 @@ servers = ["[::1]:9"]
 SERVERS = {"shop/127.0.0.1:9", "shop/127.0.0.1:10", "shop6/[::1]:9"}
 COMMANDS = {"status", "health", "top", "servers", "routers", "trace", "doctor", "events", "run-check", "plan", "apply", "drain",
             "clients", "block", "unblock", "report",
-            "undrain", "reinstate", "enable", "disable", "maintenance", "failover", "hold", "release", "weight", "config", "import", "version",
+            "undrain", "enable", "failover", "hold", "release", "weight", "config", "import", "version",
             "leave", "return", "switchover", "certificates", "cluster", "confirm", "history", "rollback", "server",
             "reload", "takeover", "backup", "restore"}
 GLOBAL = {"--host", "--socket", "--system", "--no-pager"}
@@ -82,7 +82,7 @@ LINES = {
     "servers --state d": {"down", "draining", "drained"}, "events --fo": {"--follow"},
     "servers --over": {"--overridden"}, "status sh": {"shop", "shop6"}, "status --": GLOBAL | {"--all", "--help", "--json"},
     "drain ": SERVERS, "weight ": SERVERS, "drain --reason x ": SERVERS, "drain --json ": SERVERS,
-    "maintenance shop/": {"shop/127.0.0.1:9", "shop/127.0.0.1:10"}, "drain shop/127.0.0.1:1": {"shop/127.0.0.1:10"},
+    "undrain shop/": {"shop/127.0.0.1:9", "shop/127.0.0.1:10"}, "drain shop/127.0.0.1:1": {"shop/127.0.0.1:10"},
     "enable shop6/[::1]:": {"shop6/[::1]:9"}, "failover ": {"web"}, "hold w": {"web"}, "release --json ": {"web"},
     "routers --router ": {"web"}, "servers --service ": {"shop", "shop6"},
     "servers --server ": {"127.0.0.1:9", "127.0.0.1:10", "[::1]:9"},

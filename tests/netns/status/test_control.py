@@ -103,21 +103,21 @@ def test_the_guard_waits_for_force(director, tmp_path):
 
 
 def test_overrides_hold_over_a_kill_and_expire(director, node):
-    ctl(director, "disable", "web/10.0.0.1:80", "--reason", "broken disk")
+    ctl(director, "drain", "--now", "web/10.0.0.1:80", "--reason", "broken disk")
     ctl(director, "weight", "10.0.0.2", "7")
-    ctl(director, "maintenance", "10.0.0.3:80", "--timeout", "1h")
-    assert servers(director)["10.0.0.1:80"]["reason"] == "disabled: broken disk"
+    ctl(director, "drain", "10.0.0.3:80", "--timeout", "1h")
+    assert servers(director)["10.0.0.1:80"]["reason"] == "broken disk"
     assert servers(director)["10.0.0.2:80"]["effective_weight"] == 7
     director.kill()
     started(director)
-    assert servers(director)["10.0.0.1:80"]["reason"] == "disabled: broken disk"
+    assert servers(director)["10.0.0.1:80"]["reason"] == "broken disk"
     assert servers(director)["10.0.0.2:80"]["effective_weight"] == 7
-    assert servers(director)["10.0.0.3:80"]["state"] == "maintenance"
+    assert servers(director)["10.0.0.3:80"]["state"] in ("draining", "drained")
     ctl(director, "enable", "10.0.0.1")
     ctl(director, "weight", "web/10.0.0.2:80", "reset")
     assert servers(director)["10.0.0.1:80"]["state"] == "up"
     assert servers(director)["10.0.0.2:80"]["effective_weight"] == 1
-    ctl(director, "disable", "10.0.0.4", "--for", "300ms")
+    ctl(director, "drain", "--now", "10.0.0.4", "--for", "300ms")
     wait_for(lambda: servers(director)["10.0.0.4:80"]["state"] == "up", 20, "the override expired")
     wait_for(lambda: "the override of" in director.log(), 20, "the log says so")
 

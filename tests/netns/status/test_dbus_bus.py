@@ -122,7 +122,7 @@ def test_wrong_arguments_are_refused_with_what_was_expected(start_demo):
             "OverrideRouter ss x " + "y" * 65537: "a text has 65537 bytes; expected at most 65536",
             "OverrideServer ssa{sv} x drain 1 reason s " + "y" * 65537: "a text has 65537 bytes",
             "OverrideServer ssa{sv} x weight 0": "the action weight needs the option weight",
-            "OverrideServer ssa{sv} x explode 0": "there is no action explode; expected one of enable, disable",
+            "OverrideServer ssa{sv} x explode 0": "there is no action explode; expected one of enable, drain",
             "OverrideRouter ss x explode": "there is no action explode; expected one of hold, release",
             "Apply sa{sv} x 1 scope s all": "there is no scope all; expected one of cluster, partial, local",
             "Rollback ua{sv} 0 1 confirm_us t 86400000001": "at most one day"}.items():

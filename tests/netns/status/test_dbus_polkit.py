@@ -131,7 +131,7 @@ def test_a_rule_of_the_machine_can_be_stricter(demo, machine, polkit):
     wait_for(lambda: "polkit does not allow it" in call(demo, MONA, *drain), DEADLINE, "polkitd has read the rule")
     other = SERVER.replace("2e1_3a80", "2e2_3a80")
     assert THROUGH in call(demo, MONA, other, *drain[1:])
-    assert THROUGH in call(demo, MONA, SERVER, "RealServer", "Undrain", "a{sv}", "0")
+    assert THROUGH in call(demo, MONA, SERVER, "RealServer", "Enable", "a{sv}", "0")
     assert "requires authentication" in call(demo, MONA, f"{BASE}/router/web/ipv4", "VirtualRouter", "Hold")
     assert THROUGH in call(demo, 0, *drain), "root may do everything"
 
@@ -192,7 +192,7 @@ def test_a_rule_holds_on_the_bus_and_on_the_socket(directory, make_cluster, mach
     wait_for(lambda: "polkit does not" in lvsctl(system, "confirm").stderr, DEADLINE, "polkitd has read the rule")
     for way in (private, system):
         for words in ("apply", f"apply {config}", f"plan {config}", "reload", "rollback", "confirm", "leave", "hold web",
-                      "disable site/127.0.0.1:8001", "server add site/127.0.0.1:8003", "drain 127.0.0.1:8002", "takeover --force"):
+                      "weight site/127.0.0.1:8001 0", "server add site/127.0.0.1:8003", "drain 127.0.0.1:8002", "takeover --force"):
             assert "polkit does not allow it" in lvsctl(way, words).stderr, (way, words)
         for words in readers:
             shown = lvsctl(way, words).stdout
@@ -236,7 +236,7 @@ def test_may_drain_allows_the_drains_of_one_service_and_nothing_else(directory, 
         config.write_text(other + SITE + f'may_drain = ["{name}"]')
         assert lvsctl("apply", 0).returncode == 0
         for words in ("drain other/127.0.0.1:8001", "drain 127.0.0.1:8001", f"drain {one} --force", f"drain {one} --local",
-                      f"disable {one}", f"weight {one} 0", f"reinstate {one}", "server add site/127.0.0.1:8003", "apply",
+                      f"drain --now {one}", f"weight {one} 0", f"enable --reinstate {one}", "server add site/127.0.0.1:8003", "apply",
                       f"apply --dry-run {config}", "rollback", "history 1", "hold web"):
             done = lvsctl(words)
             assert done.returncode == 1 and "root" in done.stderr, (way, words)
@@ -244,8 +244,8 @@ def test_may_drain_allows_the_drains_of_one_service_and_nothing_else(directory, 
         assert f"user=ulf (for alice) reason=by-{name}" in lvsctl("events --local --last 50").stdout
         assert "would have no server" in lvsctl(f"drain {two}").stderr
         assert lvsctl(f"undrain {one}").returncode == 0
-        assert lvsctl(f"maintenance {one}", 0).returncode == 0
-        assert all("has the override `maintenance`" in lvsctl(f"{verb} {one}").stderr for verb in ("drain", "undrain"))
+        assert lvsctl(f"drain {one}", 0).returncode == 0
+        assert all("an admin has drained" in lvsctl(f"{verb} {one}").stderr for verb in ("drain", "undrain"))
         assert lvsctl(f"enable {one}", 0).returncode == 0
 
 

@@ -34,11 +34,11 @@ READS = {"status": "", "top": "", "servers": "", "routers": "", "certificates": 
          "trace": "http://example.org/", "doctor": "", "health": "--live", "plan": "", "history": "", "cluster": "",
          "config check": "lvsd.toml", "import": "table", "events": "--last 1", "clients": ""}
 CHANGES = {"certificates renew": "", "block": "203.0.113.7", "unblock": "203.0.113.7", "report": "",
-           "apply": "", "confirm": "", "rollback": "", "drain": SERVER, "undrain": SERVER, "enable": SERVER, "disable": SERVER,
-           "maintenance": SERVER, "weight": f"{SERVER} 5", "server add": ADDED, "server remove": ADDED, "failover": "", "hold": "",
+           "apply": "", "confirm": "", "rollback": "", "drain": SERVER, "undrain": SERVER, "enable": SERVER,
+           "weight": f"{SERVER} 5", "server add": ADDED, "server remove": ADDED, "failover": "", "hold": "",
            "release": "", "leave": "--force", "return": "", "switchover": "", "cluster init": "", "cluster join": "none",
            "cluster remove": "none", "cluster rekey": "", "reload": "", "takeover": "--force",
-           "backup": "a.tgz", "restore": "a.tgz", "reinstate": SERVER}
+           "backup": "a.tgz", "restore": "a.tgz"}
 FAILS = {"run-check": f"{SERVER} --config lvsd.toml"}
 WITHOUT_LVSD = {"run-check", "version", "doctor", "config check", "import", "backup", "restore", "report"}
 
@@ -142,11 +142,10 @@ def test_the_last_line_of_a_stream_has_the_error(director):
 def test_a_repeated_command_changes_nothing(director):
     assert_changes_once(director, f"drain {SERVER} --wait --timeout 1h")
     assert not changed(director, f"drain {SERVER} --timeout 2h"), "it is drained"
-    assert_changes_once(director, f"drain {SERVER} --reason deploy", f"undrain {SERVER}", "maintenance 127.0.0.1 --force",
-                        "disable 127.0.0.1",
+    assert_changes_once(director, f"drain {SERVER} --reason deploy", f"undrain {SERVER}", "drain 127.0.0.1 --force",
                         f"enable {SERVER}", "enable 127.0.0.1", f"weight {SERVER} 5", f"weight {SERVER} 6", f"weight {SERVER} reset",
                         f"server add {ADDED}", f"server add {ADDED} --weight 3", "leave --force", "return", "hold", "release")
-    assert changed(director, f"disable {SERVER} --for 1h") and changed(director, f"disable {SERVER} --for 2h")
+    assert changed(director, f"drain --now {SERVER} --for 1h") and changed(director, f"drain --now {SERVER} --for 2h")
     assert changed(director, f"server remove {ADDED}")
     assert "there is no server" in failure(director, f"server remove {ADDED}")
     director.config.write_text(CONFIG.replace(":10", ":12"))

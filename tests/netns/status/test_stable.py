@@ -161,7 +161,8 @@ def test_json_and_metrics_keep_their_members(pair):
             metrics.update(facts_of_metrics(scrape(director)))
         return not lost("json", members) + lost("metrics", metrics)
 
-    for line in ("drain web/10.77.0.11:9 --wait", "undrain web/10.77.0.11:9", "enable nothing", "hold", "release"):
+    for line in ("drain web/10.77.0.11:9 --wait", "enable web/10.77.0.11:9 --timeout 100ms", f"undrain web/{SERVER}",
+                 "enable nothing", "hold", "release"):
         ask(second, line)
     first.config.write_text(first.config.read_text().replace('path = "/"', 'path = "/", name = "site"'))
     try:

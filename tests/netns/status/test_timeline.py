@@ -64,7 +64,7 @@ def test_one_command_is_one_line_with_its_user(nodes):
         return [(each["director"], each["details"]["override"], "user" in each["details"])
                 for each in events(second, "--event", "override-changed", *options)]
 
-    commands = [("drain", "web-1"), ("undrain", "web-1"), ("block", "203.0.113.7"), ("unblock", "203.0.113.7")]
+    commands = [("drain", "web-1"), ("enable", "web-1"), ("block", "203.0.113.7"), ("unblock", "203.0.113.7")]
     for words in commands:
         first.lvsctl(*words)
     wait_for(lambda: ("d1", "unblock", True) in lines(), 20, "d2 has the events of d1")

@@ -272,7 +272,7 @@ void World::check_status(Host& host) {
             if (service.is_leaving && alert.summary.starts_with("service " + service.name + " "))
                 fail(host, "alert: " + alert.summary);
         for (const auto& server : service.servers)
-            if (server.reason.starts_with("drained") && !cuttable_.contains(server.address.address) &&
+            if (server.state == state::ServerState::drained && !cuttable_.contains(server.address.address) &&
                 service.protocol == "tcp" &&
                 host.requests.contains(
                     {ipvs::AddressKey{ipvs::Protocol::tcp, service.addresses.front()}, server.address}))

@@ -92,7 +92,9 @@ TEST(Stable, MessagesOfTheReplicationLink) {
     expect_stable<Message>("counted", Counted{1, 2, true, false, true});
     expect_stable<Message>("want-events", WantEvents{{{1, 2}}, 3});
     expect_stable<Message>("events", Events{{{1, 2, "lb-a", 3, 4, "{}"}}, 5, 6, 7, 8s});
-    static_assert(std::variant_size_v<Message> == 15, "record the new message here");
+    expect_stable<Message>("await-checks", AwaitChecks{1, "a", 2ns});
+    expect_stable<Message>("checks-ended", ChecksEnded{1, "no"});
+    static_assert(std::variant_size_v<Message> == 17, "record the new message here");
     expect_stable("bundle", Bundle{{{"name", "text", true}}, {"*.toml"}});
     expect_same("bundle-hash", blob_of({{{"name", "text", true}}, {"*.toml"}})->hash);
     expect_same("secret", secret_of("key"));

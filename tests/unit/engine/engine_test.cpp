@@ -441,6 +441,8 @@ TEST(Engine, OverridesFollowARenamedService) {
     ASSERT_EQ(changes.size(), 1U);
     EXPECT_TRUE(std::holds_alternative<OverrideMoved>(changes.front())) << "so the daemon writes its file";
     engine.advance(at(30s), changes);
+    for (const auto& check : engine.checks())
+        engine.on_run(at(31s), check.id, {at(31s), true}, changes);
     EXPECT_EQ(dests(engine, kVip), "10.0.0.1:80=3 10.0.0.2:80=1");
 }
 

@@ -278,7 +278,7 @@ def test_trace_knows_persistence_and_when_it_ends(cluster):
     answer = traced(director, client)
     assert answer["why"].startswith("`persistence` keeps this client there for")
     assert server_after(cluster, answer) == kept
-    d1.run(["lvsctl", "--socket", director.socket, "disable", f"web/{address(cluster, kept)}"])
+    d1.run(["lvsctl", "--socket", director.socket, "drain", "--now", f"web/{address(cluster, kept)}"])
     wait_for(lambda: table(d1)[f"{VIP}:{PORT}"].get(address(cluster, kept), 0) == 0, 20, "the server takes nothing new")
     assert server_after(cluster, traced(director, client)) != kept
 

@@ -104,9 +104,9 @@ def test_an_override_outlives_a_restart_without_a_lease_and_a_state_directory(se
     obstacle = Path("/var/lib/lvsd/handoff.new")
     wait_for(lambda: obstacle.mkdir() is None, 20, "no write is under way")
     try:
-        run("lvsctl", "maintenance", "--force", "10.88.0.1", check=False)
+        run("lvsctl", "drain", "--now", "--force", "10.88.0.1", check=False)
         run("systemctl", "restart", "lvsd")
-        wait_for(lambda: describe()["services"][0]["servers"][0]["state"] == "maintenance", 30, "it still has the override")
+        wait_for(lambda: describe()["services"][0]["servers"][0]["state"] == "drained", 30, "it still has the override")
     finally:
         obstacle.rmdir()
         run("lvsctl", "enable", "10.88.0.1")

@@ -126,7 +126,7 @@ def test_no_client_is_refused_while_the_operator_keeps_a_server_out(cluster, sch
     victim = server_in_use(cluster)
     address = f"{victim.address()}:{PORT}"
     target = f"web/{address}"
-    for out, back in ((["drain", target], ["enable", target]), (["maintenance", target], ["enable", target]),
+    for out, back in ((["drain", target], ["enable", target]), (["drain", "--now", target], ["enable", target]),
                       (["weight", target, "0"], ["weight", target, "reset"])):
         director.node.run(["lvsctl", "--socket", director.socket, *out])
         wait_for(lambda: weight_of(cluster, address) in (0, None), 20, f"{address} gets no new connections")
