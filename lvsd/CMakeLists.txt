@@ -36,12 +36,10 @@ target_link_libraries(lvsd PRIVATE lvs_director_io CLI11::CLI11 Boost::json)
 target_compile_definitions(lvsd PRIVATE LVSD_LIBEXECDIR="${LVSD_LIBEXECDIR}")
 install(TARGETS lvsd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 
-# The programs of a running director. The demo builds only these.
-add_custom_target(lvsd-director DEPENDS lvsd lvsctl lvsd-checker lvsd-dbchecker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link lvsd-acme
-    lvsd-witness lvsd-metrics)
 # The targets that the lab and a package need; no tests.
 add_custom_target(lvsd-all)
-add_dependencies(lvsd-all lvsd-director lvsd-import lvsd-backup)
+add_dependencies(lvsd-all lvsd lvsctl lvsd-checker lvsd-dbchecker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link lvsd-acme
+    lvsd-witness lvsd-metrics lvsd-import lvsd-backup)
 if(TARGET lvsd-snmp)
     add_dependencies(lvsd-all lvsd-snmp)
 endif()

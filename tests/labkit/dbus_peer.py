@@ -2,15 +2,17 @@
 """The few bytes of D-Bus it takes to ask lvsd's private socket for its state, over and over.
 
 lvsctl does the same, but starting a program costs a third of a second under emulation, and the demo asks many times.
-Only what that takes: a method call without arguments, answered by one string (D-Bus specification, "Message Protocol").
+Only what that takes: a method call with strings as arguments, answered by one string (D-Bus specification, "Message Protocol").
 """
 
 import socket
 import struct
 
 METHOD_CALL, METHOD_RETURN, ERROR = 1, 2, 3
+SIGNATURE_FIELD = 8
 MAX_MESSAGE = 128 * 1024 * 1024
-DESCRIBE = ("/org/linuxvirtualserver/Lvsd1", "org.linuxvirtualserver.Lvsd1.Manager", "Describe")
+MANAGER = ("/org/linuxvirtualserver/Lvsd1", "org.linuxvirtualserver.Lvsd1.Manager")
+DESCRIBE = (*MANAGER, "Describe")
 
 
 class Peer:
@@ -30,16 +32,16 @@ class Peer:
     def close(self) -> None:
         self._socket.close()
 
-    def call(self, path: str, interface: str, member: str) -> str:
+    def call(self, path: str, interface: str, member: str, *arguments: str) -> str:
         """The string the method returns. ValueError when it answers with an error or with something else."""
         self._serial += 1
-        self._socket.sendall(encode_call(self._serial, path, interface, member))
+        self._socket.sendall(encode_call(self._serial, path, interface, member, *arguments))
         while True:
             kind, body = self._receive()
             if kind == METHOD_RETURN:
                 return decode_string(body)
             if kind == ERROR:
-                raise ValueError(f"{member} was answered with an error")
+                raise ValueError(f"{member} was answered with an error: {decode_string(body)}")
 
     def _authenticate(self) -> None:
         """EXTERNAL without an identity: the server takes the one the kernel tells it."""
@@ -71,13 +73,22 @@ class Peer:
         return data
 
 
-def encode_call(serial: int, path: str, interface: str, member: str) -> bytes:
+def encode_call(serial: int, path: str, interface: str, member: str, *arguments: str) -> bytes:
     fields = b""
     for code, kind, text in ((1, b"o", path), (2, b"s", interface), (3, b"s", member)):
         fields += b"\0" * (-len(fields) % 8)
         fields += struct.pack("<BB1sxI", code, 1, kind, len(text)) + text.encode() + b"\0"
-    header = struct.pack("<cBBBIII", b"l", METHOD_CALL, 0, 1, 0, serial, len(fields)) + fields
-    return header + b"\0" * (-len(header) % 8)
+    if arguments:
+        fields += b"\0" * (-len(fields) % 8)
+        fields += struct.pack("<BB1sxB", SIGNATURE_FIELD, 1, b"g", len(arguments)) + b"s" * len(arguments) + b"\0"
+
+    body = b""
+    for argument in map(str.encode, arguments):
+        body += b"\0" * (-len(body) % 4)
+        body += struct.pack("<I", len(argument)) + argument + b"\0"
+
+    header = struct.pack("<cBBBIII", b"l", METHOD_CALL, 0, 1, len(body), serial, len(fields)) + fields
+    return header + b"\0" * (-len(header) % 8) + body
 
 
 def decode_string(body: bytes) -> str:

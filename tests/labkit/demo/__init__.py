@@ -21,6 +21,7 @@ from ..paths import TESTS
 from ..say import LabError, say
 
 TIMEOUT = 1200.0
+PROGRAMS = ("lvsd", "lvsd-checker", "lab-load")
 
 
 def run(kernel: str, ipvs: str, forward: str | None, icount: bool, keep: bool, compare: bool, picture: Path | None) -> int:
@@ -33,13 +34,14 @@ def run(kernel: str, ipvs: str, forward: str | None, icount: bool, keep: bool, c
         raise LabError(f"--picture: there is no directory {picture.parent}")
     preset = "release" if compare else "dev"
     build.use(preset)
-    preflight.begin([preset], ["vm", "cluster", "module"], seconds=150 if compare else 60)
+    preflight.begin([preset], ["vm", "cluster", "module"], seconds=200 if compare else 80)
 
     def prepare() -> None:
         layer.ensure("ipvs", "demo", *(["demo-peers"] if compare else []))
         vm.prepare(kernel, ipvs)
 
-    side_by_side(lambda: build.build(preset, "lvsd-director", "lab-load"), prepare)
+    programs = build.WHAT_RUNS if keep else PROGRAMS  # in the shell, the user may try any feature
+    side_by_side(lambda: build.build(preset, *programs), prepare)
     say(f"booting the cluster in a virtual machine (Linux {kernel}, {ipvs} IPVS)")
     options = vm.Options(kernel=kernel, ipvs=ipvs, terminal=terminal, icount=icount, timeout=TIMEOUT if not keep else 1e8,
                          shared=[picture.resolve().parent] if picture else [])

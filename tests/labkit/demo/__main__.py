@@ -26,6 +26,8 @@ OPENING = f"""
 
 Two directors run lvsd in front of three web servers. The client sends {RATE}
 requests a second, and has {EACH} downloads and {EACH} Redis sessions open on s1.
+Both directors have the README's file, with these servers and services. Its
+timers are the defaults, so a failover takes 2.6 to 3.6 s (`advert_interval`).
 We start them, break one thing after another, and see what the client notices."""
 IF_BUSY = "\nThe demo measures real time. If this computer is busy, try it with --icount."
 
@@ -36,7 +38,7 @@ def _story(telling, kind, forward: str):
         story = telling(cluster, kind, forward, Display(sys.stdout.isatty()))
         try:
             yield story
-        except (AssertionError, OSError, subprocess.SubprocessError) as error:
+        except (AssertionError, OSError, ValueError, subprocess.SubprocessError) as error:
             story.display.end()
             print(f"\nFAILED: {error}\n\n{cluster.logs()}\n{IF_BUSY}", flush=True)
             raise SystemExit(1) from None

@@ -6,23 +6,29 @@ import csv
 import json
 import os
 import re
-import shutil
 import signal
 import socket
 import threading
 import time
+from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from ..dbus_peer import DESCRIBE, Peer
+from ..dbus_peer import DESCRIBE, MANAGER, Peer
+from ..paths import ROOT
 from ..topology import SERVER
 from ..waiting import wait_for
 from . import streams
 
-ADVERT_MS = 100
-CHECK_INTERVAL_S = 1.0
-CHECK_TIMEOUT_S = 0.5
-FALL = 2
+README_FILE = ROOT / "docs/first.toml"
+
+# That file leaves all timers at the defaults of lvsd. The peers get the same values.
+ADVERT_MS = 1000
+CHECK_INTERVAL_S = 2.0
+CHECK_TIMEOUT_S = 1.0
+RISE = 2
+FALL = 3
+
 PORT = 80
 STEADY = "s1"  # has the downloads and the database, and never fails
 LASTING = {"files": streams.PORT, "database": streams.DATABASE_PORT}
@@ -82,51 +88,48 @@ class Lvsd(Director):
         super().__init__(*arguments)
         self.socket = self.node.directory / "lvsd.sock"
         self.peer: Peer | None = None
-        self.program, self.process = "lvsd", None
+        self.process = None
 
     def _configure(self) -> Path:
+        """Writes the README's file with the addresses of this cluster, and adds the services of the long connections."""
         inside = f', {{ address = "{self.gateway}/24", dev = "eth1" }}' if self.gateway else ""
         servers = ", ".join(f'{{ address = "{address}", weight = {self.weight} }}' for address in self.by_address)
-        lasting = "".join(f'[virtual_service.{name}]\naddress = "{self.vip}:{port}"\nservers = ["{self.steady}:{port}"]\n'
-                          for name, port in LASTING.items())
-        return self._write("lvsd.toml", f"""\
-service_defaults = {{ forward = "{self.forward}", scheduler = "rr" }}
 
-[virtual_router.web]
-interface = "eth0"
-vrid = 51
-priority = {self.priority}
-advert_interval = "{ADVERT_MS}ms"
-addresses = ["{self.vip}/24"{inside}]
+        text = README_FILE.read_text()
+        text = re.sub(r'address = ".*?"', f'address = "{self.vip}:{PORT}"', text)
+        text = re.sub(r"addresses = \[.*?]", f'addresses = ["{self.vip}/24"{inside}]', text)
+        text = re.sub(r"servers = \[.*?]", f"servers = [{servers}]", text)
 
-[virtual_service.web]
-address = "{self.vip}:{PORT}"
-servers = [{servers}]
-check = {{ kind = "http", path = "/healthz", interval = "{CHECK_INTERVAL_S:g}s", \
-timeout = "{CHECK_TIMEOUT_S * 1000:g}ms", rise = 1, fall = {FALL} }}
+        for name, port in LASTING.items():
+            text += f'\n[virtual_service.{name}]\naddress = "{self.vip}:{port}"\nservers = ["{self.steady}:{port}"]\n'
+        if self.forward != "fullnat":
+            text += f'\n[service_defaults]\nforward = "{self.forward}"\n'
+        return self._write("lvsd.toml", text)
 
-{lasting}""")
+    def _command(self, method: str, *arguments: str) -> None:
+        """Calls lvsd on a new connection, because `peer` belongs to the thread of the Watcher."""
+        with closing(Peer(self.socket, timeout=60)) as peer:
+            peer.call(*MANAGER, method, *arguments)
 
     def start(self) -> None:
         state = self.node.directory / "state"
         state.mkdir(exist_ok=True)
-        self.process = self.node.start("lvsd", [self.program, "--config", self._configure(), "--socket", self.socket,
-                                                "--state-dir", state])
+
+        # Both directors have the same file, in which `preferred` is a host name.
+        with_host_name = ["unshare", "--uts", "sh", "-ec", 'echo "$0" > /proc/sys/kernel/hostname; exec "$@"', self.node.name]
+        self.process = self.node.start("lvsd", [*with_host_name, "lvsd", "--config", self._configure(),
+                                                "--socket", self.socket, "--state-dir", state])
 
     recover = start
 
     def reload(self) -> None:
         self.weight += 1
         self._configure()
-        self.node.run(["lvsctl", "--socket", self.socket, "apply", "--local"])
+        self._command("Reload")
+        wait_for(lambda: self.weight_of(STEADY) == self.weight, 30, "IPVS has the new weights", 0.1)
 
     def upgrade(self) -> None:
-        """New files and a restart, as its package does."""
-        folder = self.node.directory / "upgrade"
-        folder.mkdir()
-        for name in ("lvsd", "lvsd-checker"):
-            shutil.copy(shutil.which(name), folder)
-        self.program = folder / "lvsd"
+        """Its package restarts it with this signal."""
         self.process.stop(signal.SIGUSR2)
         self.start()
 
@@ -135,7 +138,8 @@ timeout = "{CHECK_TIMEOUT_S * 1000:g}ms", rise = 1, fall = {FALL} }}
 
     def leave(self) -> None:
         """As lvsd-ipvs(8) does before it unloads the module."""
-        self.node.run(["lvsctl", "--socket", self.socket, "switchover"])
+        self._command("OverrideRouter", "web", "switchover")
+        wait_for(lambda: self.vip in self.cluster["d2"].addresses(), 30, "d2 has the virtual address", 0.1)
         self.stop()
 
     def stop(self) -> None:
@@ -301,7 +305,7 @@ listen web
     timeout server 2s
     retry-on all-retryable-errors
     option httpchk GET /healthz
-    default-server inter {CHECK_INTERVAL_S:g}s rise 1 fall {FALL}
+    default-server inter {CHECK_INTERVAL_S:g}s rise {RISE} fall {FALL}
 {web}{lasting}""")
 
     def start(self) -> None:

@@ -27,7 +27,7 @@ class Failure:
 
 
 class Load:
-    TIMEOUT_S = 5.0  # as patient as people and programs are
+    TIMEOUT_S = 8.0  # TCP repeats a SYN after 1, 3 and 7 s, and a failover can outlast the second of these
 
     def __init__(self, node, address: str, rate: int):
         under_way = int(rate * self.TIMEOUT_S) + rate  # as many as come until the first has timed out

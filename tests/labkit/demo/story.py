@@ -7,14 +7,14 @@ import time
 from ..ipvs_modules import is_ours
 from ..topology import DIRECTOR, SERVER
 from ..waiting import wait_for
-from .directors import CHECK_INTERVAL_S, CHECK_TIMEOUT_S, FALL, PORT, STEADY, Watcher
+from .directors import ADVERT_MS, CHECK_INTERVAL_S, CHECK_TIMEOUT_S, FALL, PORT, STEADY, Watcher
 from .display import BOLD, GREEN, RED
 from .load import Load
 from .streams import DATABASE_PORT, Streams
 from .summary import Check, Trial
 
-# Killing the master may cost this long without a completed request.
-TAKEOVER_LIMIT_MS = 600
+# Killing the master may cost this long without a completed request: three adverts, and a skew of less than one.
+TAKEOVER_LIMIT_MS = 4 * ADVERT_MS
 # A dead server may get new requests this long: until the last check that still counts has timed out.
 DEAD_SERVER_LIMIT_S = CHECK_INTERVAL_S * FALL + CHECK_TIMEOUT_S + 1.0
 PRIORITIES = (150, 100)
@@ -101,7 +101,7 @@ class Story:
     def _lose_master(self) -> None:
         self._cut_power("d1")
         self._wait_for_master("d2")
-        self.display.detail("d2 misses its adverts, and takes over the virtual address.")
+        self.display.detail("d2 misses three adverts, and takes over the virtual address.")
 
     def _reboot(self) -> None:
         """A machine that comes back from a loss of power has none of the addresses and tables it had."""
