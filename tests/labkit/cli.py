@@ -132,13 +132,14 @@ def _add_demo(commands) -> None:
 def _add_test(commands) -> None:
     parser = commands.add_parser(
         "test", help="build and run the tests",
-        description="Builds, runs the tests, prints a line for each and at the end `N passed, N failed` (and "
+        description="Builds and runs tests. Without arguments it proves each feature once, with the tests of "
+        "tests/features.toml. It prints each failure, with a PATTERN each test, and at the end `N passed, N failed` (and "
         "`, N skipped`). Exits 0 only if none failed. Logs stay in build/test-logs.")
     sizes = parser.add_mutually_exclusive_group()
-    for name, text in (("quick", "only what takes seconds and needs no virtual machine"),
-                       ("short", "the tests of the plain command; without it, a PATTERN finds slower tests too"),
+    for name, text in (("rest", "the short tests that the plain command leaves out"),
+                       ("short", "all short tests, with simulators and lints; without it, a PATTERN finds slower tests too"),
                        ("sanitize", "the unit tests, simulators and fuzz corpora under ASan and UBSan"),
-                       ("full", "only the slower tests, which the plain command leaves out; 30 to 67 minutes"),
+                       ("full", "only the slower tests, which --short leaves out; 30 to 67 minutes"),
                        ("long", "every test, for before a release; hours")):
         sizes.add_argument(f"--{name}", dest="run", action="store_const", const=name, help=text)
     parser.add_argument("--kernel", choices=RELEASED, help="only the tests in machines, on this kernel in place of 6.1")
@@ -193,7 +194,8 @@ def _prepare_machine(options) -> None:
 
 def _test(options) -> int:
     if options.on == releases.here():
-        run = "long" if options.pattern.startswith("vm-debug") else options.run or "short"
+        default = "short" if options.pattern or options.kernel else "plain"
+        run = "long" if options.pattern.startswith("vm-debug") else options.run or default
         return testing.run(Selection(run, options.pattern, options.kernel, is_strict=bool(options.run)))
     flags = [f"--{options.run}"] if options.run else []
     flags += ["--kernel", options.kernel] if options.kernel else []

@@ -19,6 +19,13 @@ from . import releases
 from .child import reading
 from .say import LabError, say, tail
 
+# The servers and clients that the tests of tests/features.toml run.
+FOR_FEATURES = (
+    "ipvsadm", "keepalived", "nginx-light", "tcpdump", "dbus", "iputils-arping", "bird2", "unbound", "haproxy", "python3-aiosmtpd",
+    "python3-grpcio", "systemd", "python3-dbus", "conntrack", "nghttp2-client", "python3-websockets", "snmp", "snmpd", "snmptrapd",
+    "psmisc", "apache2-utils", "etcd-server", "etcd-client", "frr", "prometheus", "libglib2.0-bin",
+)
+
 # The packages for each purpose.
 GROUPS = {
     "build": (  # lvsd, lvsctl and the lab's tools
@@ -52,14 +59,13 @@ GROUPS = {
     "xdp": ("clang", "libbpf-dev"),
     "pytest": (  # the modules that the tests import, and the tools of the tests that run outside the layer
         "python3-pytest", "python3-pytest-xdist", "python3-pytest-timeout", "python3-jsonschema", "python3-pyte", "python3-h2",
-        "python3-websocket", "clang-format-14", "git", "curl", "openssl", "ca-certificates", "iptables", "nftables",
+        "python3-websocket", "git", "curl", "openssl", "ca-certificates", "iptables", "nftables",
     ),
+    "lint": ("clang-format-14",),
+    "features": FOR_FEATURES,
     "test": (
-        "cpio", "ipvsadm", "keepalived", "nginx-light", "tcpdump", "dbus", "iputils-arping", "frr", "bird2", "unbound",
-        "haproxy", "python3-aiosmtpd", "python3-grpcio", "systemd", "prometheus", "mandoc", "zsh", "fish", "pre-commit",
-        "libglib2.0-bin", "python3-dbus", "polkitd", "conntrack", "nghttp2-client", "exabgp", "wrk", "python3-websockets",
-        "snmp", "snmpd", "snmptrapd",
-        "certbot", "pebble", "psmisc", "apache2-bin", "apache2-utils", "nghttp2-server", "nodejs", "etcd-server", "etcd-client", "acl",
+        *FOR_FEATURES, "cpio", "mandoc", "zsh", "fish", "pre-commit", "polkitd", "exabgp",
+        "wrk", "certbot", "pebble", "apache2-bin", "nghttp2-server", "nodejs", "acl",
     ),
     "servers": (  # only for the full and the long tests
         "openssh-server", "mariadb-server", "postgresql", "redis-server", "memcached", "slapd", "mosquitto", "dovecot-imapd",

@@ -41,6 +41,7 @@ def lab(root, command: str) -> str:
 def test_both_commands_pass_and_install_no_daemon(root):
     lab(root, "demo")
     said = lab(root, "test")
-    assert re.search(r"(?m)^ok .* vm-6\.1/", said) and re.search(r"(?m)^ok .* unit/", said)
+    assert re.search(r"(?m)^ok +our module: ", said) and re.search(r"(?m)^ok +health checks", said)
     assert re.search(r"(?m)^\d+ skipped \(netns/\*\): making namespaces needs CAP_SYS_ADMIN$", said)
+    assert len(said.splitlines()) <= 150
     assert packages.missing(DAEMONS, root) == sorted(DAEMONS)

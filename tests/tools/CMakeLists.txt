@@ -24,5 +24,4 @@ add_executable(engine_bench EXCLUDE_FROM_ALL engine_bench.cpp)
 target_link_libraries(engine_bench PRIVATE lvs_engine lvs_options)
 add_executable(kernel-load EXCLUDE_FROM_ALL ../bench/_kernel_load.cpp)
 target_link_libraries(kernel-load PRIVATE lvs_options)
-add_custom_target(lvsd-test-tools DEPENDS vrrp_node ipvs_keeper dbus_demo check-bench kernel-load cluster_sim
-    witness_client witness_sim)
+add_custom_target(lvsd-test-tools DEPENDS vrrp_node ipvs_keeper dbus_demo check-bench kernel-load witness_client)

@@ -3,7 +3,7 @@
 
 A file of pytest says what it needs in a literal at top level, for example LAB = {"size": "long", "ipvs": "bundled"}:
 
-    size      quick, short, full or long. The default is quick in tests/netns, and full elsewhere.
+    size      short, full or long. The default is short in tests/netns, and full elsewhere.
     kernels   the kernels that a file of tests/vm runs on; the default is 6.1 and 6.12
     timeout   the seconds that the file adds to the time limit of its machine
     beside    the file measures no time, so it can run beside a machine
@@ -12,12 +12,14 @@ A file of pytest says what it needs in a literal at top level, for example LAB =
 
 import ast
 import re
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from ..machine import kernels
+from . import features
 
-SIZES = ("quick", "short", "full", "long")
+SIZES = ("short", "full", "long")
 FOLDERS = {"netns": "netns", "vm": "vm", "release": "release", "selftest": "labkit/selftest"}  # below tests/
 
 
@@ -30,16 +32,18 @@ class Run:
     preset: str  # the programs of the tests of pytest; a full or a long test among them makes it release
     units: tuple[str, ...]  # the presets in which ctest runs
     seconds: int  # its tests take this long on two fast processors, until a run has recorded its own
+    has_test: Callable[[str], bool] = lambda test_id: True  # chooses among the tests of these sizes
 
 
 ALL = ("unit", *FOLDERS)
 RUNS = {
-    "quick": Run(("quick",), ("unit", "netns"), "dev", ("dev",), 120),
-    "short": Run(("quick", "short"), ALL, "dev", ("dev",), 310),
+    "plain": Run(("short",), ("unit", "netns", "vm"), "dev", ("dev",), 130, features.has_test),
+    "rest": Run(("short",), ALL, "dev", ("dev",), 300, lambda test_id: not features.has_test(test_id)),
+    "short": Run(("short",), ALL, "dev", ("dev",), 360),
     "full": Run(("full",), ALL, "release", ("release",), 2100),  # it repeats nothing of the short run
     "long": Run(SIZES, ALL, "release", ("asan", "release"), 17000),
-    "sanitize": Run(("quick", "short"), ("unit",), "asan", ("asan",), 140),
-    "coverage": Run(("quick", "short"), ("unit", "netns"), "coverage", ("coverage",), 300),
+    "sanitize": Run(("short",), ("unit",), "asan", ("asan",), 140),
+    "coverage": Run(("short",), ("unit", "netns"), "coverage", ("coverage",), 300),
 }
 
 
@@ -61,7 +65,7 @@ class Selection:
         return bool(self.pattern) and self.run == "short" and not self.is_strict
 
     def matches(self, name: str) -> bool:
-        return bool(re.search(self.pattern, name))
+        return RUNS[self.run].has_test(name) and bool(re.search(self.pattern, name))
 
     def includes(self, size: str) -> bool:
         """For a file, or a test of ctest. A pattern without an option also looks in the full size."""
@@ -109,7 +113,7 @@ def needs_of(file: Path) -> dict:
 
 
 def file_size(suite: str, needs: dict) -> str:
-    return needs.get("size", "quick" if suite == "netns" else "full")
+    return needs.get("size", "short" if suite == "netns" else "full")
 
 
 def size_of(suite: str, needs: dict, mark: str, kernel: str | None) -> str:

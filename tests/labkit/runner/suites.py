@@ -31,7 +31,7 @@ def _result(suite: str, name: str, outcome: str, seconds: float, text: str = "")
 
 def _size(test: dict) -> str:
     labels = next((item["value"] for item in test.get("properties", ()) if item["name"] == "LABELS"), ())
-    return next((size for size in SIZES if size in labels), "quick")
+    return next((size for size in SIZES if size in labels), "short")
 
 
 def ctest_suite(suite: str, directory: Path, tally, selection: Selection) -> None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The results of a run: a line for each test, the durations of the files, and the summary."""
+"""The results of a run: the failures, the durations of the files, and the summary."""
 
 import os
 import re
@@ -11,8 +11,9 @@ from pathlib import Path
 from ..paths import LOGS
 from ..say import tail
 
-SLOWEST = 10  # files that the summary names
+SLOWEST = 5  # files that the summary names
 EXPLAINED = 5  # failures: with no more than these, the summary repeats their last lines
+WORDS = {"failed": "FAILED", "passed": "ok", "skipped": "skipped"}
 
 
 @dataclass
@@ -22,6 +23,9 @@ class Result:
     seconds: float
     text: str = ""  # why it was skipped, or what it said when it failed
 
+    def line(self) -> str:
+        return f"{WORDS[self.outcome]:8}{self.seconds:8.2f} s  {self.id}"
+
     def excerpt(self) -> str:
         """The end of the error, and then the end of the logs that follow it."""
         error, mark, logs = self.text.partition("\n--- ")
@@ -29,9 +33,10 @@ class Result:
 
 
 class Tally:
-    """Prints each result and keeps the count."""
+    """Counts the results, and prints each failure at once. If it is verbose, it also prints each test that passes."""
 
-    def __init__(self):
+    def __init__(self, is_verbose: bool = True):
+        self.is_verbose = is_verbose
         self.results: list[Result] = []
         self.left_out: dict[str, str] = {}  # the size of each test that belongs to another run
         self.lock = threading.Lock()
@@ -45,9 +50,10 @@ class Tally:
 
     def _add(self, result: Result) -> None:
         self.results.append(result)
-        if result.outcome != "skipped":  # the summary has one line for each reason
-            print(f"{'ok' if result.outcome == 'passed' else 'FAILED':8}{result.seconds:8.2f} s  {result.id}", flush=True)
+        if result.outcome == "passed" and self.is_verbose:
+            print(result.line(), flush=True)
         if result.outcome == "failed":
+            print(result.line())
             log = LOGS / (re.sub(r"[^\w.\[\]-]+", "_", result.id)[:150] + ".log")
             log.write_text(result.text + "\n")
             print(result.excerpt() + f"\n    (all of it: {log})", flush=True)
@@ -62,6 +68,12 @@ class Tally:
             files[result.id.partition("." if result.id.startswith("unit/") else "::")[0]] += result.seconds
         return files
 
+    def print_group(self, title: str, prefixes: list[str]) -> None:
+        """Prints one line for the tests whose ids begin with one of the prefixes."""
+        counts = Counter(result.outcome for result in self.results if result.id.startswith(tuple(prefixes)))
+        verdict = next((outcome for outcome in ("failed", "passed") if counts[outcome]), "skipped")
+        print(f"{WORDS[verdict]:8}{title} ({', '.join(f'{count} {outcome}' for outcome, count in counts.items())})")
+
     def finish(self, steps: Counter) -> int:
         """Prints the summary, with the seconds of the steps, and returns the exit status."""
         failed = [result for result in self.results if result.outcome == "failed"]
@@ -69,9 +81,6 @@ class Tally:
         print(f"\nin {steps.total():.0f} s ({parts}); the slowest files:")
         for name, spent in self.durations().most_common(SLOWEST):
             print(f"{spent:8.0f} s  {name}")
-        if self.left_out:
-            sizes = ", ".join(f"{count} {size}" for size, count in Counter(self.left_out.values()).items())
-            print(f"left to other runs: {sizes}; see left-out.txt in {LOGS}")
         reasons = defaultdict(list)
         for result in self.results:
             if result.outcome == "skipped":

@@ -23,12 +23,13 @@ from ..machine import debug_kernel, kernels, vm
 from ..paths import BUILD, CACHE, LOGS, TESTS
 from ..progress import in_words
 from ..say import LabError, say
-from . import ahead, plan, suites
+from . import ahead, features, plan, suites
 from .plan import Job, Selection
 from .tally import Result, Tally, read_durations, write_durations
 
 TIMEOUT = 300  # seconds, of a file that does not say
 PROGRAMS = (*build.WHAT_RUNS, "lvsd-test-tools")  # the tests of pytest run these
+PLAIN_PROGRAMS = (*build.WHAT_RUNS, "dbus_demo", "vrrp_node")  # the tests of the plain command run only these
 REPORT_INTERVAL = 30  # seconds
 
 
@@ -43,10 +44,11 @@ def run(selection: Selection) -> int:
 class _Run:
     def __init__(self, selection: Selection):
         self.selection = selection
+        self.is_plain = selection.run == "plain"
         self.kind = plan.RUNS[selection.run]
         self.suites = list(filter(selection.may_match, plan.FOLDERS))  # pytest runs these
         self.unit_presets = self.kind.units if selection.may_match("unit") else ()
-        self.tally = Tally()
+        self.tally = Tally(is_verbose=bool(selection.pattern))
         self.record = LOGS / f"durations-{selection.run}.txt"
         self.recorded = read_durations(self.record)
         self.expected = self.recorded.get("all tests", self.kind.seconds) if selection.is_whole else 0
@@ -75,10 +77,32 @@ class _Run:
                 self._work_off(self._of_lane("alone"))
             with self._step("debug"):
                 self._debug()
-        (LOGS / "left-out.txt").write_text("".join(f"{size} {name}\n" for name, size in self.tally.left_out.items()))
+
+        if self.is_plain:
+            self._report_features()
+        else:
+            self._report_left_out()
+        (LOGS / f"results-{self.selection.run}.txt").write_text("".join(f"{result.line()}\n" for result in self.tally.results))
         if self.selection.is_whole:
             write_durations(self.record, self.tally.durations() + Counter({"all tests": time.monotonic() - started}))
         return self.tally.finish(self.steps)
+
+    def _report_features(self) -> None:
+        # A test that gets another name or size must not leave the plain command unnoticed.
+        for entry in features.unmatched([result.id for result in self.tally.results]):
+            self.tally.add(Result(entry, "failed", 0.0, f"{features.FILE} has this entry, but no such short test has run"))
+
+        print()
+        for feature, entries in features.FEATURES.items():
+            self.tally.print_group(feature, entries)
+        print(f"\nEach test is in {LOGS}/results-plain.txt. `tests/lab test --rest` runs the other short tests.")
+
+    def _report_left_out(self) -> None:
+        left_out = self.tally.left_out
+        (LOGS / "left-out.txt").write_text("".join(f"{size} {name}\n" for name, size in left_out.items()))
+        if left_out:
+            sizes = ", ".join(f"{count} {size}" for size, count in Counter(left_out.values()).items())
+            print(f"\nleft to other runs: {sizes}; see left-out.txt in {LOGS}")
 
     @contextmanager
     def _step(self, name: str):
@@ -96,9 +120,11 @@ class _Run:
         if "netns" in self.suites and (reason := host.why_no_namespaces(has_ip=False)):
             say(f"the tests in namespaces will be skipped: {reason}. A container gets them with --privileged.")
         groups = ["cluster", "pytest", *(("vm", "module") if "vm" in self.suites else ())]
+        if self.unit_presets and not self.is_plain:
+            groups.append("lint")
         preflight.begin(sorted({self.kind.preset, *self.unit_presets}), groups, self.expected)
         LOGS.mkdir(exist_ok=True)
-        if self.selection.run in ("quick", "short", "long") and self.selection.is_whole:  # the others continue a plain run
+        if self.selection.run in ("plain", "short", "long") and self.selection.is_whole:  # the others continue a plain run
             for log in (*LOGS.glob("*.log"), *LOGS.glob("*.xml")):
                 log.unlink()
 
@@ -110,12 +136,16 @@ class _Run:
             preflight.begin(["release"], [], seconds=0)
             build.use("release")
             build.build("release", *PROGRAMS)
+        if any(job.suite == "netns" and "long" in job.sizes for job in self.jobs):
+            build.build("release", "cluster_sim", "witness_sim")  # a long test plants faults in them
 
     def _has_slow_tests(self) -> bool:
         return any(job.sizes & {"full", "long"} for job in self.jobs)
 
     def _plan(self, suite: str) -> None:
         files = sorted((TESTS / plan.FOLDERS[suite]).rglob("test_*.py"), key=lambda file: -self._seconds(suite, file))
+        if self.is_plain:
+            files = [file for file in files if features.has_file(str(file.relative_to(TESTS)))]
         for job in plan.jobs(suite, suites.collect(suite, files, self.tally), self.selection, self.tally.leave_out):
             if suite == "netns" and host.why_no_namespaces():
                 self._skip(job, host.why_no_namespaces())
@@ -129,6 +159,10 @@ class _Run:
         return self.recorded.get(str(file.relative_to(TESTS)), file.stat().st_size / 300)
 
     def _compile(self) -> None:
+        if self.is_plain:
+            build.build(self.kind.preset, *PLAIN_PROGRAMS, *features.unit_programs())
+            return
+
         targets = {each: ["all", "lvsd-simulators"] for each in self.unit_presets}
         if self.suites:
             targets.setdefault(self.kind.preset, []).extend(PROGRAMS)
@@ -145,7 +179,9 @@ class _Run:
             packages.ensure("debug-kernel", "clients", "ansible")
         if self._has_slow_tests():
             packages.ensure("postfix")
-        if self.jobs:
+        if self.is_plain:
+            layer.ensure("features", "ipvs")
+        elif self.jobs:
             layer.ensure("test", "ipvs", *(("servers", "proftpd", "browser") if self._has_slow_tests() else ()))
         for kernel, *options in {job.machine for job in self.jobs if job.machine}:
             if kernel in kernels.DEBIAN:

@@ -26,9 +26,9 @@ def lab_after(change: str, folder: Path, *words: str) -> str:
 @pytest.mark.parametrize("system", ["ubuntu\nVERSION_CODENAME=noble", "debian\nVERSION_CODENAME=bullseye", "arch"])
 def test_another_distribution_gets_the_line_for_a_container(tmp_path, system):
     (tmp_path / "release").write_text(f"ID={system}\n")
-    reason, line = lab_after("mount --bind release /etc/os-release", tmp_path, "test", "--quick").splitlines()
+    reason, line = lab_after("mount --bind release /etc/os-release", tmp_path, "test", "--short").splitlines()
     assert system.split()[0] in reason
-    assert line.split()[:2] == ["docker", "run"] and line.endswith("debian:12 tests/lab test --quick")
+    assert line.split()[:2] == ["docker", "run"] and line.endswith("debian:12 tests/lab test --short")
 
 
 @pytest.mark.parametrize("command, change, reason", [

@@ -14,7 +14,7 @@ import pytest
 
 from labkit import bench, build, child, locking, packages, progress
 from labkit.machine import initramfs, kernels, vm
-from labkit.runner import gtest, plan, suites, tally as tallies
+from labkit.runner import features, gtest, plan, suites, tally as tallies
 from labkit.runner.plan import Selection
 from labkit.demo.display import Display
 from labkit.demo.load import Failure, Interval, Load
@@ -116,6 +116,25 @@ def test_the_last_line_counts_what_was_skipped(capsys):
     assert out.splitlines()[-1] == "1 passed, 0 failed, 1 skipped"
 
 
+def test_a_quiet_run_prints_its_failures_and_counts_every_test(capsys, tmp_path, monkeypatch):
+    monkeypatch.setattr(tallies, "LOGS", tmp_path)
+    tally = tallies.Tally(is_verbose=False)
+    tally.add(tallies.Result("unit/a.good", "passed", 0.1))
+    assert capsys.readouterr().out == ""
+
+    tally.add(tallies.Result("unit/a.bad", "failed", 0.1, "expected 1, got 2"))
+    assert "expected 1, got 2" in capsys.readouterr().out
+
+    tally.print_group("a feature", ["unit/a."])
+    assert capsys.readouterr().out == "FAILED  a feature (1 passed, 1 failed)\n"
+
+
+def test_an_entry_of_the_features_without_a_test_is_noticed():
+    unmatched = features.unmatched(["unit/unit_vrrp.Machine.Starts"])
+    assert "unit/unit_vrrp." not in unmatched
+    assert "unit/unit_proxy." in unmatched
+
+
 def test_what_a_file_needs_is_read_without_running_it(tmp_path):
     file = tmp_path / "test_x.py"
     file.write_text('import no_such_module\nLAB = {"kernels": ["6.12"], "systemd": True, "cpus": 1}\n')
@@ -145,7 +164,9 @@ def test_the_short_and_the_full_run_repeat_nothing_and_the_long_run_has_everythi
     jobs = {run: plan.jobs(suite, collected, Selection(run), lambda *_: None) for run in plan.RUNS}
     ran = {run: {(job.suite, test) for job in jobs[run] for tests in job.tests.values() for test in tests} for run in jobs}
     assert not ran["short"] & ran["full"]
-    assert ran["quick"] <= ran["short"] and ran["short"] | ran["full"] <= ran["long"]
+    assert not ran["plain"] & ran["rest"]
+    assert ran["plain"] | ran["rest"] == ran["short"]
+    assert ran["short"] | ran["full"] <= ran["long"]
     assert {test for _, test in ran["long"]} == {test for tests in collected.values() for test in tests}
     if suite == "vm":
         assert [job.machine for job in jobs["short"]] == [("6.1", ("ipvs", "bundled"), ("jiffies", True), ("memory", 2048))]
@@ -170,7 +191,7 @@ def test_the_newest_kernel_is_chosen_by_number_and_signed():
 
 def test_packages_have_the_names_of_their_release():
     assert "libboost1.81-dev" in packages.names(("build",), "bookworm")
-    later = packages.names(("build", "pytest"), "trixie")
+    later = packages.names(("build", "lint"), "trixie")
     assert "libboost-dev" in later and not [name for name in later if "1.81" in name or name == "clang-format-14"]
 
 
@@ -497,7 +518,7 @@ def test_a_file_that_cannot_be_collected_is_a_failure(marked_file, text):
 
 
 @pytest.mark.parametrize("selection, ran", [
-    (Selection("quick"), "a"), (Selection("short"), "a"), (Selection("full"), "b"), (Selection("long"), "abc"),
+    (Selection("rest"), "a"), (Selection("short"), "a"), (Selection("full"), "b"), (Selection("long"), "abc"),
     (Selection("short", "unit/"), "ab")])
 def test_a_label_of_ctest_names_the_run(ctest_folder, selection, ran):
     (ctest_folder / "CTestTestfile.cmake").write_text(
