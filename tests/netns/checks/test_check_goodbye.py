@@ -19,8 +19,6 @@ from labkit import topology
 from labkit.director import Director
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 READ, START_TLS = "read", "start TLS"
 WITHOUT_TCP = {"udp", "icmp", "script", "file"}
 

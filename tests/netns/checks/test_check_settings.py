@@ -15,8 +15,6 @@ from labkit import topology
 from labkit.director import Director
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 SMALL = topology.dr(directors=1, servers=1, clients=0)
 PEERS = Path(__file__).parents[1] / "_peers.py"
 

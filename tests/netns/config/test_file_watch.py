@@ -10,7 +10,6 @@ from labkit.director import Director
 from labkit.routers import DIRECTORS, VIP, config, holds, instance, start_steady
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
 SOON = 30  # seconds; on a quiet machine it takes one
 
 

@@ -21,8 +21,6 @@ from labkit.health import assert_healthy
 from labkit.keepalived import Keepalived
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 DIRECTORS = topology.dr(directors=2, servers=0, clients=1)
 VIP = DIRECTORS.vip
 

@@ -15,8 +15,6 @@ from labkit.director import Director
 from labkit.keepalived import Keepalived, effective, run_import, seconds
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 # ---- every keyword
 
 MANUAL = Path("/usr/share/man/man5/keepalived.conf.5.gz")

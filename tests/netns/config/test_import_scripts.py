@@ -9,8 +9,6 @@ from labkit import topology
 from labkit.director import Director
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 # The owner of an address is master at once, and stays it when the machine pauses.
 ROUTER = "vrrp_instance V {{\ninterface eth0\nvirtual_router_id 5\npriority 255\nvirtual_ipaddress {{\n10.77.0.100\n}}\n{}\n}}\n"
 

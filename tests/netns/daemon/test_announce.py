@@ -15,8 +15,6 @@ from labkit.director import Director, wardens
 from labkit.health import assert_healthy, lvsctl_of
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 NETWORK = topology.nat(directors=2, servers=2, clients=1)
 D1, D2, ROUTER = (NETWORK.named(name).address() for name in ("d1", "d2", "c1"))
 S1, S2 = (NETWORK.named(name).address() for name in ("s1", "s2"))

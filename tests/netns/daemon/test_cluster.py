@@ -21,8 +21,6 @@ from labkit.guides.reader import Reader
 from labkit.routers import holds
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 
 def test_the_guide_works(make_cluster):
     reader = Reader(make_cluster(ONE_NETWORK))

@@ -11,8 +11,6 @@ from labkit.director import Member, make_members, wait_connected
 from labkit.routers import holds, with_interval
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 TWO_HOURS_AHEAD = """#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>

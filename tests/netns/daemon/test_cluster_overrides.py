@@ -9,8 +9,6 @@ from labkit.director import Member, wait_connected
 from labkit.routers import holds, wait_master
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 
 def test_a_drain_holds_after_a_failover_and_wait_returns_when_it_is_done(rig):
     first, second = rig.members()

@@ -12,7 +12,6 @@ from labkit.paths import ROOT
 from labkit.routers import DIRECTORS, Changes, config, holds, start_steady, wait_holds, wait_resumed
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
 ENTER = 'mount -t tmpfs run /run; mount --bind -o ro /proc/sys /proc/sys; exec prlimit --rtprio=0 setpriv --bounding-set "$0" "$@"'
 CAPABILITIES = {"net_admin", "net_raw", "net_bind_service", "setuid", "setgid", "kill"}
 CONFIG = config(150, interval="50ms", more='[global]\nrestart_lease = "60s"')

@@ -13,8 +13,6 @@ from labkit.director import Member, wardens
 from labkit.routers import DIRECTORS, Changes, config, holds, wait_resumed
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 ANNOUNCED = "198.51.100.10"
 CONFIG = config(150) + f"""
 [global]

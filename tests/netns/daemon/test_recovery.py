@@ -12,8 +12,6 @@ from labkit import topology
 from labkit.director import Member, wait_connected
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 NETWORK = topology.dr(directors=3, servers=1, clients=1)
 WWW, SERVER = "www.example.org", "site/127.0.0.1:81"
 SITE = f"""[virtual_service.site]

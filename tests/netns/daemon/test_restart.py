@@ -13,8 +13,6 @@ from labkit.routers import DIRECTORS, STEADY, VIP, VIP6, Changes, config, everyt
     nothing_is_there, ours, side, start_steady, steady, steady_pair, wait_follows, wait_master, wait_resumed, with_everything
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 ENDS = {"restart": lambda director: director.process.stop(signal.SIGUSR2), "crash": Director.kill}
 either_end = pytest.mark.parametrize("end", ENDS.values(), ids=ENDS)
 

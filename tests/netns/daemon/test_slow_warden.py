@@ -11,7 +11,6 @@ from labkit.director import Director
 from labkit.routers import DIRECTORS
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
 CONFIG = '[virtual_service.site]\naddress = "127.0.0.1:80"\nroutes = [{ respond = 204 }]\n'
 
 # The warden's first send() is its greeting. It waits before and after that, until a file of the folder $GATES exists.

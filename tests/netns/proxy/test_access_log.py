@@ -14,8 +14,6 @@ from labkit.director import Member
 from labkit.paths import ROOT
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 CONFIG = "global.workers = 1\n" + "".join(f'[virtual_service.{style}]\naddress = "127.0.0.1:{port}"\naccess_log = "{style}"\nroutes = [{{ respond = 200 }}]\n'
                                           for style, port in (("text", 80), ("json", 81)))
 

@@ -11,8 +11,6 @@ from labkit.topology import CLIENT, DIRECTOR, DIRECTOR_SYSCTLS, SERVER, Link, No
 from labkit.waiting import wait_for
 from netns.proxy.test_proxy import make_certificate
 
-LAB = {"size": "short"}
-
 VIP, OWN = "192.0.2.10", "192.0.2.2"
 CLUSTER_API, SNI_DEFAULT = ((Path(__file__).parent / "cases" / name).read_text() for name in ("cluster-api.toml", "sni-default.toml"))
 GATEWAY = ("default via 192.0.2.1",)

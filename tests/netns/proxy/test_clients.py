@@ -14,8 +14,6 @@ from labkit import topology
 from labkit.director import Member, make_members
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 GOOD, BAD, RELAY = "127.0.1.1", "127.0.2.66", "127.0.3.1"
 CONFIG = f"""global.workers = 2
 [virtual_service.site]

@@ -15,8 +15,6 @@ from labkit.waiting import wait_for
 from netns import _mirror as mirror
 from netns._tls import self_signed
 
-LAB = {"size": "short"}
-
 LVSD, HAPROXY = "192.0.2.10", "192.0.2.3"
 OFFICE, CLIENTS = "203.0.113.5", ("198.51.100.7", "198.51.100.8", "203.0.113.5")
 CASES = Path(__file__).parent / "cases"

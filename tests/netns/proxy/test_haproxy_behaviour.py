@@ -20,8 +20,6 @@ from labkit.waiting import wait_for
 from netns import _mirror as mirror
 from netns.proxy.test_from_haproxy import CLIENTS, HAPROXY, LVSD, NETWORK, OFFICE, Site
 
-LAB = {"size": "short"}
-
 BOTH = (HAPROXY, LVSD)
 SOURCE_OF = {HAPROXY: HAPROXY, LVSD: "192.0.2.2"}
 DEFAULTS = "defaults\nmode http\n" + "".join(f"timeout {each} 30s\n" for each in ("connect", "client", "server", "check"))

@@ -15,8 +15,6 @@ from labkit.waiting import wait_for
 from netns import _mirror as mirror
 from netns.proxy.test_from_haproxy import CLIENTS, HAPROXY, HEADERS, HOSTS, LVSD, NETWORK, OFFICE, PATHS, TESTS, Site
 
-LAB = {"size": "short"}
-
 INSIDE = "src 203.0.113.0/24"
 OF_CONNECTIONS = (INSIDE, "src 198.51.100.7", "src 198.51.100.0/24", "src -f networks", "always_true", "always_false", "dst_port 1:1024")
 # lvsd has no exact counterpart for most of these.

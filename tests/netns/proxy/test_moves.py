@@ -22,8 +22,6 @@ from labkit.waiting import wait_for
 from _scripted import PATIENCE, Http1, Http2, soon
 from _tls import self_signed
 
-LAB = {"size": "short"}
-
 NETWORK = topology.dr(directors=2, servers=1, clients=1)
 VIP, VIP6, SERVER = NETWORK.vip, NETWORK.vip6, NETWORK.named("s1").address()
 SESSIONS, SESSIONS_ON_ALL = 5432, 5433  # ports

@@ -15,8 +15,6 @@ from labkit.director import Director
 from labkit.waiting import wait_for
 from _scripted import NAT, PATIENCE, Http1
 
-LAB = {"size": "short"}
-
 WEB = '[virtual_service.web]\naddress = "127.0.0.1:80"\nqueue_timeout = "10m"\n'
 OTHER = '[virtual_service.other]\naddress = "127.0.0.1:81"\nqueue_timeout = "10m"\n'
 CHECK = 'check = { kind = "http", path = "/health", port = 8001, interval = "100ms", timeout = "100ms", rise = 1, fall = 1 }'

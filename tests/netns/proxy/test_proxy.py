@@ -17,8 +17,6 @@ from labkit import topology
 from labkit.director import Director
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 NAT = topology.nat(directors=1, servers=2, clients=1)
 S1, S2 = (NAT.named(name).address() for name in ("s1", "s2"))
 CLIENT = NAT.named("c1").address()

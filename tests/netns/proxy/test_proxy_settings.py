@@ -19,8 +19,6 @@ from _browser import Browser
 from netns.proxy.test_proxy import (BIG, CLIENT, NAT, S1, S2, VIP, cluster, curl, get, make_certificate, restart_processes,  # noqa: F401
                             service, state_of)
 
-LAB = {"size": "short"}
-
 ORIGIN = ["/usr/bin/python3", Path(__file__).parents[1] / "_origin.py"]
 ONE, BOTH = f'servers = ["{S1}:8080"]', f'servers = ["{S1}:8080", "{S2}:8080"]'
 METRICS = '[metrics]\nlisten = "127.0.0.1:9650"\n'

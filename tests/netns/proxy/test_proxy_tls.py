@@ -11,8 +11,6 @@ from labkit.director import Director, make_members
 from labkit import routers
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 KEYS = {"ec": ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"], "p384": ["ec", "-pkeyopt", "ec_paramgen_curve:P-384"], "rsa": ["rsa:2048"]}
 MODERN, OLD = [], ["-tls1_2"]
 ONLY_RSA = (["-tls1_2", "-cipher", "ECDHE+aRSA"], ["-tls1_2", "-sigalgs", "RSA+SHA256"], ["-tls1_3", "-sigalgs", "rsa_pss_rsae_sha256"])

@@ -19,8 +19,6 @@ from labkit.waiting import wait_for
 from netns import _mirror as mirror
 from netns._tls import self_signed
 
-LAB = {"size": "short"}
-
 NETWORK = topology.dr(directors=1, servers=1, clients=1)
 NGINX = """daemon off; master_process off; pid FOLDER/nginx.pid; error_log FOLDER/nginx.log; events {}
 http { access_log off; types { text/plain txt; image/png png; }

@@ -16,8 +16,6 @@ from labkit.waiting import wait_for
 from netns import _mirror as mirror
 from netns._tls import self_signed
 
-LAB = {"size": "short"}
-
 NETWORK = topology.dr(directors=1, servers=3, clients=1)
 
 

@@ -25,8 +25,6 @@ from labkit.routers import STEADY
 from labkit.waiting import wait_for
 from netns.proxy.test_proxy import make_certificate, restart_processes
 
-LAB = {"size": "short"}
-
 NETWORK = topology.nat(directors=1, servers=3, clients=1)
 D1, C1 = NETWORK.named("d1"), NETWORK.named("c1")
 VIP, S1, S2, S3 = D1.address(), *(NETWORK.named(f"s{n}").address() for n in (1, 2, 3))

@@ -18,8 +18,6 @@ from labkit.waiting import wait_for
 from _scripted import NAT, PATIENCE
 from netns.proxy.test_proxy import make_certificate, state_of
 
-LAB = {"size": "short"}
-
 PIDFD_GETFD = 438
 VERSIONS = pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3], ids=["tls12", "tls13"])
 

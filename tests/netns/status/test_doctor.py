@@ -9,8 +9,6 @@ from labkit.director import Director
 from labkit.routers import DIRECTORS, VIP, config, holds, instance, side, wait_master
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 SERVICE = f"""
 [virtual_service.web]
 address = "{VIP}:80"

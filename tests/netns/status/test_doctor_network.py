@@ -6,8 +6,6 @@ from labkit.routers import VIP, config
 from labkit.waiting import wait_for
 from netns.status.test_doctor import cluster, find, findings, mend, named, pair  # noqa: F401 (fixtures)
 
-LAB = {"size": "short"}
-
 
 def test_firewalls(pair):
     first, _ = pair

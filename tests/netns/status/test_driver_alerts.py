@@ -7,8 +7,6 @@ from labkit.director import Director
 from labkit.routers import DIRECTORS, VIP, config
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 # The node, more keys of the router, the cause and its end, the kind of the alert, and its evidence.
 FAILURES = {
     "route": ("d1", 'routes = ["203.0.113.0/24 via 10.77.0.250"]', "ip route add 203.0.113.0/24 via 10.77.0.251",

@@ -15,8 +15,6 @@ from labkit.director import Member
 from labkit.waiting import wait_for
 from netns._sites import fetch, response, spawn
 
-LAB = {"size": "short"}
-
 CONFIG = """global.workers = 1
 metrics = { listen = "127.0.0.1:9107", page = true }
 [virtual_service.site]

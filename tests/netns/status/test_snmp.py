@@ -11,7 +11,6 @@ from labkit.routers import DIRECTORS, router, start_steady, steady, wait_resumed
 from labkit.snmp import Snmpd, differences
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
 GROUP, INSTANCE, RISING, FALLING = "K.2.10.0.1", "K.2.10.0.2", ".1.3.6.1.2.1.88.2.0.2", ".1.3.6.1.2.1.88.2.0.3"
 MASTER, FAULT = "INTEGER: 2", "INTEGER: 3"
 A, B, C = (router(name, 50 + n, [f"10.77.0.{100 + n}/24"]) for n, name in enumerate("abc"))

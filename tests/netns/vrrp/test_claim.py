@@ -15,8 +15,6 @@ from labkit.keepalived import effective, run_import
 from labkit.routers import DIRECTORS, VIP, config, wait_follows, wait_holds, wait_master
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 
 @pytest.fixture
 def cloud():

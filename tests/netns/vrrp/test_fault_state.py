@@ -15,8 +15,6 @@ from labkit.routers import DIRECTORS, VIP, VIP6, config, holds, instance, router
     wait_master, wait_resumed
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 INTERVAL = "200ms"
 INSIDE = (f"{VIP}/24", "198.51.100.1/24 dev side0")
 SITE = f'[virtual_service.site]\naddress = "{VIP}:80"\nroutes = [{{ redirect = "https" }}]\n'

@@ -9,7 +9,6 @@ from labkit.director import Director
 from labkit.routers import DIRECTORS, VIP, VIP6, Changes, config, start_steady, wait_holds, wait_resumed
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
 LIBRARY = """
 #include <linux/rtnetlink.h>
 struct nlmsghdr* nlmsg_hdr(void*);

@@ -7,8 +7,6 @@ from labkit.director import Director
 from labkit.routers import DIRECTORS, VIP, config, holds, router, side, start_steady, took_over
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 OWN, FIRST, SECOND = "198.51.100.9", "198.51.100.1", "198.51.100.2"
 PROMOTE = "net.ipv4.conf.side0.promote_secondaries"
 CONFIG = config(150, addresses=(f"{VIP}/24", f"{FIRST}/24 dev side0"))

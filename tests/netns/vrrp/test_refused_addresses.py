@@ -7,8 +7,6 @@ from labkit.director import Director
 from labkit.routers import DIRECTORS, VIP, VIP6, config, holds, instance, router, side, took_over, wait_master
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 INNER = "2001:db8:88::1"
 NO_IPV6 = "net.ipv6.conf.side0.disable_ipv6"
 SHAPES = {

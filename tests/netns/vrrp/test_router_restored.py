@@ -10,8 +10,6 @@ from labkit.routers import DIRECTORS, VIP, VIP6, config, everything_is_there, ho
     start_steady, took_over, with_everything
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 
 @pytest.fixture
 def cluster(make_cluster):

@@ -17,8 +17,6 @@ from labkit.paths import ROOT
 from labkit.routers import DIRECTORS, VIP, config, holds, instance, took_over, wait_holds, wait_master
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 
 @pytest.fixture
 def cluster(make_cluster):

@@ -14,8 +14,6 @@ from labkit.routers import DIRECTORS, STEADY, VIP, VIP6, config, everything_is_t
     side, start_steady, steady, steady_pair, took_over, wait_follows, wait_holds, wait_master, with_everything
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 
 @pytest.fixture
 def cluster(make_cluster):

@@ -12,7 +12,6 @@ from labkit.guides.page import text_of
 from labkit.routers import DIRECTORS, config, instance, start_steady, took_over, wait_master, wait_resumed
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
 GATEWAY = DIRECTORS.named("c1").address()
 
 

@@ -13,8 +13,6 @@ from _speaker import Speaker, sniff
 from labkit.routers import DIRECTORS, STEADY, VIP, VIP6, holds, wait_holds, wait_master
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 
 def pull(cluster, port, up=False):
     subprocess.run(["ip", "-n", cluster.namespaces[0], "link", "set", port, "up" if up else "down"], check=True)

@@ -17,8 +17,6 @@ from labkit.director import Director
 from labkit.keepalived import seconds
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 DIRECTORS = topology.dr(directors=2, servers=0, clients=1)
 VIP, VIP6 = DIRECTORS.vip, DIRECTORS.vip6
 FRR = Path("/usr/lib/frr")

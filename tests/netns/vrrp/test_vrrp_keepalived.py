@@ -9,8 +9,6 @@ from _speaker import Speaker
 from labkit.routers import DIRECTORS, VIP, VIP6, holds, wait_master
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 
 @pytest.fixture
 def cluster(make_cluster):

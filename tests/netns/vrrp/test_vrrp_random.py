@@ -12,8 +12,6 @@ from labkit.director import Director
 from labkit.routers import VIP, VIP6, router
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 PAIR = topology.dr(directors=2, servers=0, clients=0)
 SIDE, ALONE, MORE = "198.51.100.1", "10.77.0.220", "10.77.0.221"
 STEPS = 40

@@ -13,8 +13,6 @@ from labkit import topology
 from labkit.routers import STEADY
 from labkit.waiting import wait_for
 
-LAB = {"size": "short"}
-
 DIRECTORS = topology.dr(directors=2, servers=0, clients=1)
 VIP, VIP6 = DIRECTORS.vip, DIRECTORS.vip6
 MAC, MAC6 = "00:00:5e:00:01:33", "00:00:5e:00:02:33"
