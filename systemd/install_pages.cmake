@@ -4,7 +4,7 @@
 cmake_path(GET CMAKE_CURRENT_LIST_DIR PARENT_PATH root)
 cmake_path(ABSOLUTE_PATH LVSD_DOC BASE_DIRECTORY "${CMAKE_INSTALL_PREFIX}")
 file(INSTALL ${root}/etc/messages.md ${root}/lvsd/dbus/api.md DESTINATION ${LVSD_DOC})
-file(INSTALL ${root}/docs/ DESTINATION ${LVSD_DOC}/guides FILES_MATCHING REGEX "[.](md|svg|png)$")
+file(INSTALL ${root}/docs/ DESTINATION ${LVSD_DOC}/guides FILES_MATCHING REGEX "[.](md|svg|png)$" PATTERN __pycache__ EXCLUDE)
 
 file(GLOB_RECURSE pages "$ENV{DESTDIR}${LVSD_DOC}/*.md")
 foreach(page IN LISTS pages)

@@ -53,6 +53,7 @@ GROUPS = {
     "compare": ("keepalived", "apache2-utils", "nghttp2-server", "python3-cryptography"),
     "peers": ("haproxy", "nginx-light", "libnginx-mod-stream", "libnghttp2-14"),  # bench/layer7.py needs them in each release
     "browser": ("chromium", "cockpit-bridge", "cockpit-ws", "cockpit-system", "sudo"),
+    "site": ("mkdocs", "mkdocs-material"),
     "clients": ("chromium", "firefox-esr", "default-jre-headless"),  # for test_late_binding_clients.py and test_moves.py
     "ansible": ("ansible-core", "openssh-client"),  # release/test_ansible.py
     "arm64": ("g++-aarch64-linux-gnu", "qemu-user", "python3"),  # machine/arm64.py

@@ -182,7 +182,7 @@ class _Run:
         if self.is_plain:
             layer.ensure("features", "ipvs")
         elif self.jobs:
-            layer.ensure("test", "ipvs", *(("servers", "proftpd", "browser") if self._has_slow_tests() else ()))
+            layer.ensure("test", "ipvs", *(("servers", "proftpd", "browser", "site") if self._has_slow_tests() else ()))
         for kernel, *options in {job.machine for job in self.jobs if job.machine}:
             if kernel in kernels.DEBIAN:
                 vm.prepare(kernel, dict(options).get("ipvs", "stock"))
