@@ -76,6 +76,26 @@ def test_each_line_of_hosts_gives_a_server(node):
     wait_addresses(director, "s", [f"192.0.2.{n}" for n in range(11, 25)])
 
 
+@pytest.mark.parametrize("routes", ["", 'routes = [{ path = "/admin/", respond = 403 }]'], ids=["tcp", "default_route"])
+def test_a_port_and_localhost_are_enough(node, tmp_path, routes):
+    """`localhost` has addresses of both families, and the server listens on only one of them."""
+    (tmp_path / "index.html").write_text("hello")
+    node.start("server", ["python3", "-m", "http.server", "--bind", "127.0.0.1", "--directory", tmp_path, "8001"])
+
+    def serves(address):
+        return node.run(["curl", "-sm5", f"http://{address}/"], check=False).stdout == "hello"
+
+    wait_for(lambda: serves("127.0.0.1:8001"), 30, "the server listens")
+    text = f'[virtual_service.s]\naddress = ":8080"\nservers = ["localhost:8001"]\ncheck = "tcp"\n{routes}'
+    director = Director(node, text).start(hosts="::1 localhost\n127.0.0.1 localhost\n")
+    director.wait_servers("s", {"127.0.0.1:8001": "up"})
+    wait_for(lambda: serves("127.0.0.1:8080") and serves("[::1]:8080"), 30, "clients of both families are served")
+    assert director.status()["daemon"]["alerts"] == []
+
+    # The port that lvsd itself has is no reason for a warning.
+    node.run(["lvsd", "--check", "--strict", "--config", director.config])
+
+
 def test_hundreds_of_rotating_records_give_servers_that_stay(node):
     """The responses do not fit into a datagram. `short` changes with each reload, which shows that the lookups have ended."""
     four, six = [f"10.1.{n // 250}.{n % 250 + 1}" for n in range(600)], [f"2001:db8::{n:x}" for n in range(0x1001, 0x1001 + 300)]
