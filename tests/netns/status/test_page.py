@@ -120,6 +120,7 @@ def test_everything_fits_in_the_style_of_the_shell(site, width, height, style):
     page.run(f'localStorage.setItem("shell:style", "{style}"); dispatchEvent(new StorageEvent("storage", {{key: "shell:style"}}))')
     wait_for(lambda: page.of("html", 'computedStyleMap().get("color-scheme") == "dark"') == (style == "dark"), PATIENCE, "the style is set")
     shows_the_outage(page)
+    page.of("html", "scrollTo(0, 0)")  # a dialog gives the focus back to its button, which scrolls the page
     folder = BUILD / "test-logs/page"
     folder.mkdir(parents=True, exist_ok=True)
     (folder / f"{width}-{style}.png").write_bytes(page.picture())
