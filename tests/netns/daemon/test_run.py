@@ -13,10 +13,12 @@ from pathlib import Path
 import pytest
 
 from labkit import topology
+from labkit.guides.page import steps, text_of
 from labkit.paths import ROOT
 from labkit.waiting import wait_for
 
-LOCAL_LINE = re.search(r"(?m)^lvsd run :.*", (ROOT / "README.md").read_text())[0].split()
+README = (ROOT / "README.md").read_text()
+LOCAL_LINE = re.search(r"(?m)^lvsd run :.*", README)[0].split()
 NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 SITE = topology.dr(directors=2, servers=1, clients=1)
 
@@ -108,9 +110,11 @@ def test_a_second_run_leaves_the_socket_to_the_first(laptop):
     assert laptop.status()["daemon"]["pid"] == first_pid
 
 
-def test_a_normal_user_runs_the_printed_file_and_nobody_else_commands_it(laptop):
-    printed = laptop.run(*LOCAL_LINE, "--http-check", "/healthz", "--print").stdout
-    assert 'path = "/healthz"' in printed
+def test_a_normal_user_runs_the_printed_file(laptop):
+    *lines, printing = steps(text_of("try"))
+    assert all(line.text in README for line in lines)
+    printed = laptop.run(*printing.text.split()).stdout
+    assert printing.shows(printed)
     (laptop.root / "tmp/lvsd.toml").write_text(printed)
 
     lvsd = laptop.start("lvsd", "-c", "/tmp/lvsd.toml")

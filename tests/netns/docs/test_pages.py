@@ -17,6 +17,7 @@ CARRIED_OUT_BY = {
     "vm/docs/test_guides.py": "dns dr ftp fullnat ipv6 nat operations troubleshooting tun",
     "netns/docs/test_guides.py": "address-only layer7 routes tcp-proxy",
     "netns/proxy/test_certificates.py": "certificates first-pair",
+    "netns/daemon/test_run.py": "try",
     "netns/daemon/test_cluster.py": "cluster",
     "netns/config/test_import.py": "from-haproxy from-keepalived",
     "netns/checks/test_database_guide.py": "databases",
@@ -58,10 +59,9 @@ def test_the_installed_pages_have_no_dead_link(tmp_path):
     assert len(targets) > 100 and [target for target in targets if not target.exists()] == []
 
 
-def test_the_five_lines_are_the_file_and_valid():
+def test_the_readme_shows_the_file_of_the_demo():
     (shown,) = {step.text for step in steps(README) if step.path}
     assert shown == (FOLDER / "first.toml").read_text()
-    assert len(shown.splitlines()) == 5
     subprocess.run(["lvsd", "--check", "--config", FOLDER / "first.toml"], check=True)
 
 

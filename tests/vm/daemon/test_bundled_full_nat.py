@@ -20,7 +20,7 @@ LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 shared = load(Path(__file__).with_name("test_full_nat.py"))
 globals().update({name: value for name, value in vars(shared).items() if name.startswith("test_") or name == "serve"})
 del test_a_director_waits_for_a_slow_nft_and_recovers_without_one  # noqa: F821 (our module needs no nft)
-pytest.mark.short(shared.test_the_five_lines_work_and_nat_says_why_it_does_not)
+pytest.mark.short(shared.test_the_file_of_the_readme_works_and_nat_says_why_it_does_not)
 VIP = shared.VIP
 
 

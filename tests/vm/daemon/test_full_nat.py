@@ -135,13 +135,13 @@ def master(node, config: str) -> Director:
     return director
 
 
-def test_the_five_lines_work_and_nat_says_why_it_does_not(make_cluster):
+def test_the_file_of_the_readme_works_and_nat_says_why_it_does_not(make_cluster):
     cluster = make_cluster(site())
     for name in ("s1", "s2"):
         cluster[name].serve("web", "0.0.0.0:80")
-    five = (ROOT / "docs/first.toml").read_text()
+    first = (ROOT / "docs/first.toml").read_text()
     cluster["d1"].sysctl({"net.ipv4.ip_forward": 1})
-    director = master(cluster["d1"], five.replace('"fullnat"', '"nat"'))
+    director = master(cluster["d1"], first + 'forward = "nat"\n')
     director.wait_servers("web", {"10.0.0.11:80": "up", "10.0.0.12:80": "up"})
     for _ in range(3):
         with pytest.raises(TimeoutError):
@@ -149,7 +149,7 @@ def test_the_five_lines_work_and_nat_says_why_it_does_not(make_cluster):
     wait_for(lambda: 'set forward = "fullnat"' in director.screen(), 10, "status names full NAT")
     assert "fullnat" in lvsctl_of(director)[1]("doctor").stdout
 
-    director.accept(five)
+    director.accept(first + 'forward = "fullnat"\n')
     if not is_ours():  # earlier requests would fail, and raise the alert again
         wait_for(lambda: "masquerade" in cluster["d1"].run(["nft", "list", "ruleset"]).stdout, 60, "nft has run", 1)
     wait_for(lambda: page(cluster["c1"], 2) in ("s1\n", "s2\n"), 20, "a server answers")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A pair with the README's five lines prints what the README shows."""
+"""A pair with the README's file prints what the README shows."""
 
 from dataclasses import replace
 
@@ -20,7 +20,7 @@ VIP = "192.0.2.10"
 def test_a_pair_prints_what_the_readme_shows(make_cluster):
     cluster = make_cluster(behind_a_router(inside))
     reader = Reader(cluster)
-    file, status, plan = (step for step in steps((ROOT / "README.md").read_text()) if step.node == "d1")
+    _run_line, file, status, plan = (step for step in steps((ROOT / "README.md").read_text()) if step.node == "d1")
     reader.write("d1", CONFIG, file.text)
     reader.type("d1", "systemctl enable --now lvsd; lvsctl cluster init")
     wait_for(lambda: VIP in cluster["d1"].addresses(), 60, "d1 is master", interval=0.5)
