@@ -135,9 +135,9 @@ def test_late_binding():
 
 @pytest.mark.timeout(1800)
 def test_full_nat():
-    """This kernel has no Multipath TCP, and is too slow to use up the ports in a minute."""
+    """This kernel has no Multipath TCP, and is too slow to use up the ports in a minute. It serves about one random flow a second."""
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", *sorted(Path(__file__).parent.glob("test_fullnat*.py")), "-k",
-        "not (multipath or real_servers or ports_run_out or 100000 or queries_a_second)")
+        "not (multipath or real_servers or ports_run_out or 2000 or 100000 or queries_a_second)")
     assert not kernel_complaints()
 
 
