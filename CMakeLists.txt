@@ -30,6 +30,18 @@ set(CMAKE_UNITY_BUILD_BATCH_SIZE 0) # where CMAKE_UNITY_BUILD is on: a target is
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(LVSD_LIBEXECDIR ${CMAKE_INSTALL_FULL_LIBEXECDIR}/lvsd)
 
+# Where the system's own parts look for files. Absolute with the prefix /usr (packages); below the prefix otherwise,
+# so that a private installation touches nothing outside it.
+if(CMAKE_INSTALL_PREFIX STREQUAL "/usr")
+    set(LVSD_SYSTEM_LIB /lib) # Debian 12: units live in /lib/systemd
+    set(LVSD_SHARE /usr/share)
+    set(LVSD_USR_LIB /usr/lib)
+else()
+    set(LVSD_SYSTEM_LIB lib)
+    set(LVSD_SHARE share)
+    set(LVSD_USR_LIB lib)
+endif()
+
 find_program(CCACHE ccache)
 if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
     # g++ honours "#pragma once" in a precompiled header only if the file has the same bytes, comments included. So
@@ -193,4 +205,7 @@ if(LVSD_SANITIZE)
         lvsd-backup lvsd-metrics PROPERTIES EXCLUDE_FROM_ALL ON)
 else()
     add_subdirectory(systemd)
+    if(CMAKE_INSTALL_PREFIX STREQUAL "/usr")
+        add_subdirectory(packaging)
+    endif()
 endif()

@@ -1,16 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Where the system's own parts look for files. Absolute with the prefix /usr (packages); below the prefix otherwise,
-# so that a private installation touches nothing outside it.
-if(CMAKE_INSTALL_PREFIX STREQUAL "/usr")
-    set(LVSD_SYSTEM_LIB /lib) # Debian 12: units live in /lib/systemd
-    set(LVSD_SHARE /usr/share)
-    set(LVSD_USR_LIB /usr/lib)
-else()
-    set(LVSD_SYSTEM_LIB lib)
-    set(LVSD_SHARE share)
-    set(LVSD_USR_LIB lib)
-endif()
-
 # lvs_compressed(FILE): FILE.gz in the build, as Debian wants its documentation. The time is not in it.
 function(lvs_compressed file)
     get_filename_component(name ${file} NAME)
@@ -91,8 +79,4 @@ if(TARGET lvsd-snmp)
     configure_file(lvsd-snmp.service lvsd-snmp.service @ONLY)
     install(FILES ${CMAKE_CURRENT_BINARY_DIR}/lvsd-snmp.service DESTINATION ${LVSD_SYSTEM_LIB}/systemd/system COMPONENT snmp)
     lvs_manual(${PROJECT_SOURCE_DIR}/etc/man/lvsd-snmp.8 snmp)
-endif()
-
-if(CMAKE_INSTALL_PREFIX STREQUAL "/usr")
-    add_subdirectory(${PROJECT_SOURCE_DIR}/packaging ${PROJECT_BINARY_DIR}/packaging)
 endif()
