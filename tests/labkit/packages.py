@@ -17,7 +17,18 @@ from pathlib import Path
 
 from . import releases
 from .child import reading
+from .paths import ROOT
 from .say import LabError, say, tail
+
+
+def _read_build_depends() -> dict[str, str]:
+    """Returns the packages that compile lvsd: for each name on Debian 12, the name on Debian 13."""
+    lines = (ROOT / "packaging/build-depends").read_text().splitlines()
+    rows = [line.split() for line in lines if line and not line.startswith("#")]
+    return {row[0]: row[-1] for row in rows}
+
+
+BUILD_DEPENDS = _read_build_depends()
 
 # The servers and clients that the tests of tests/features.toml run.
 FOR_FEATURES = (
@@ -28,13 +39,7 @@ FOR_FEATURES = (
 
 # The packages for each purpose.
 GROUPS = {
-    "build": (  # lvsd, lvsctl and the lab's tools
-        "g++", "cmake", "make", "python3", "ninja-build", "ccache", "pkg-config", "libnl-3-dev", "libnl-route-3-dev",
-        "libboost1.81-dev", "libboost-json1.81-dev", "libtomlplusplus-dev", "libsystemd-dev",
-        "libssl-dev", "libfmt-dev", "libcli11-dev", "libgtest-dev", "libgmock-dev", "libseccomp-dev",
-        "libnghttp2-dev", "libpcre2-dev", "libncurses-dev", "libc-ares-dev", "libprotobuf-dev", "protobuf-compiler",
-        "zlib1g-dev", "libcrypt-dev", "libarchive-dev", "libsqlite3-dev", "libpq-dev", "libmariadb-dev", "libsnmp-dev",
-    ),
+    "build": (*BUILD_DEPENDS, "make", "python3", "ccache", "libgtest-dev", "libgmock-dev"),  # lvsd, its tests and the lab's tools
     "clang": ("clang-19", "lld-19"),
     "sanitized": ("libclang-rt-19-dev",),
     "coverage": ("llvm-19",),
@@ -80,7 +85,7 @@ GROUPS = {
 
 # Packages of GROUPS that have another name after Debian 12, or are not there.
 OTHER_NAMES = {
-    "trixie": {"libboost1.81-dev": "libboost-dev", "libboost-json1.81-dev": "libboost-json-dev", "clang-format-14": None},
+    "trixie": {**BUILD_DEPENDS, "clang-format-14": None},
 }
 
 # Packages that bring a service, and the services.

@@ -27,6 +27,7 @@ CARRIED_OUT_BY = {
     "labkit/snmp.py": "snmp",
     "netns/witness/test_witness.py": "witness",
     "release/test_ansible.py": "ansible",
+    "release/test_install.py": "install",
     "release/test_image.py": "containers",
 }
 
