@@ -21,6 +21,7 @@
 #include "lvsd/director/io/run.hpp"
 #include "lvsd/run/io/command.hpp"
 #include "lvsd/runtime/runtime.hpp"
+#include "lvsd/runtime/usage.hpp"
 #include "lvsd/state/alert_reference.hpp"
 #include "lvsd/state/state.hpp"
 #include "lvsd/warden/io/process.hpp"

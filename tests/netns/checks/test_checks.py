@@ -258,7 +258,7 @@ def test_files_that_cannot_be_used_are_named_with_their_place(make_cluster, tmp_
                         (f'ca = "{tmp_path}/broken.pem"', "ca must be a PEM file with certificates"),
                         ('ca = "here.pem"', "expected the absolute path of a file")):
         status, text = verdict(keys)
-        assert status == 1 and f"{config}:4:32: " in text and words in text, text
+        assert status == 1 and f"{config}:5:32: " in text and words in text, text
 
 
 def test_the_settings_of_the_manual_leave_no_traceback_in_pythons_server(make_cluster):

@@ -108,7 +108,7 @@ def test_a_stop_withdraws(cluster, router):
 def test_a_director_that_cannot_balance_leaves_it_to_others(cluster):
     node = cluster["d1"]
     node.sysctl({"net.ipv4.ip_forward": 0})
-    balanced = re.sub(r"routes = .*", f'servers = ["{S1}:80", "{S2}:80"]', WEB)
+    balanced = re.sub(r"routes = .*", f'forward = "nat"\nservers = ["{S1}:80", "{S2}:80"]', WEB)
     director = Director(node, ANNOUNCE + balanced).start()
     wait_for(lambda: signals(node) == {VIP: (1000, 109)}, 60, "others are preferred")
     wait_for(lambda: level(director) == "announced, low preference", 20, "the status says it")

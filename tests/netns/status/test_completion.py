@@ -78,7 +78,7 @@ def offered(shell, director, line):
 
 
 LINES = {
-    "": COMMANDS, "ser": {"servers", "server"}, "cluster ": {"init", "join", "remove", "rekey"}, "config ": {"check", "new"},
+    "": COMMANDS, "ser": {"servers", "server"}, "cluster ": {"init", "join", "remove", "rekey"}, "config ": {"check"},
     "servers --state d": {"down", "draining", "drained"}, "events --fo": {"--follow"},
     "servers --over": {"--overridden"}, "status sh": {"shop", "shop6"}, "status --": GLOBAL | {"--all", "--help", "--json"},
     "drain ": SERVERS, "weight ": SERVERS, "drain --reason x ": SERVERS, "drain --json ": SERVERS,

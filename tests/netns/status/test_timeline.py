@@ -143,8 +143,8 @@ def test_a_long_timeline_is_whole_and_times_narrow_it(nodes):
     alone.stop()
     with closing(sqlite3.connect(alone.state / "events.db", 20)) as database, database:  # more than one answer, all at the same time
         database.executemany("INSERT INTO events (run, sequence, director, time, json) VALUES (1, ?, 'd9', ?, ?)",
-                             [(n, time, json.dumps({"event": "old", "sequence": n})) for n in range(2100)])
-    assert [each["sequence"] for each in events(alone.start(), "--event", "old")] == list(range(2100))
+                             [(n, time, json.dumps({"event": "claim", "sequence": n})) for n in range(2100)])
+    assert [each["sequence"] for each in events(alone.start(), "--event", "claim")] == list(range(2100))
     assert len(events(alone, "--last", "3")) == 3
     assert events(alone, "--until", "30 minutes ago") == []
     refused = alone.lvsctl("events", "--since", "teatime", check=False)

@@ -323,7 +323,8 @@ protected:
             out.push_back(std::string(to_string(alert.kind)) + ": " + alert.command);
         return out;
     }
-    Rig rig_{"[virtual_service.web]\naddress = '192.0.2.10:80'\nforward = 'nat'\nservers = ['10.0.0.11', '10.0.0.12']\n"};
+    Rig rig_{
+        "[virtual_service.web]\naddress = '192.0.2.10:80'\nforward = 'nat'\nservers = ['10.0.0.11', '10.0.0.12']\n"};
 };
 
 TEST_F(FailedClientsTest, ThreeUnansweredConnectionsNameFullNat) {
