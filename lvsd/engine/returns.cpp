@@ -6,6 +6,15 @@
 #include "lvsd/engine/impl.hpp"
 
 namespace lvs::engine {
+namespace {
+
+// A replica fails the check for a primary although it works.
+bool fails_its_checks(const Service& service, std::size_t index) {
+    const auto& status = service.status.servers[index];
+    return service.servers[index].health == Health::down && status.role != Role::other && !status.is_last_resort;
+}
+
+}  // namespace
 
 std::optional<Unconfirmed> find_unconfirmed(const Slots& slots, const Service& service, std::size_t index, Time since) {
     // If its pools check the server differently, one pass does not speak for all of them.
@@ -62,7 +71,9 @@ void Engine::Impl::update_return(Time now, const ServerId& id, Changes& out) {
 
     auto value = known->second;
     const auto [service, index] = find_server(id);
-    if (service == nullptr || !find_unconfirmed(slots, *service, index, *value.returned)) value.returned.reset();
+    const bool still_waits = service != nullptr && (find_unconfirmed(slots, *service, index, *value.returned) ||
+                                                    fails_its_checks(*service, index));
+    if (!still_waits) value.returned.reset();
     set_overrides(now, id, std::move(value), out);
 }
 

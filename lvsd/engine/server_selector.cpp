@@ -104,7 +104,7 @@ bool is_chosen(const Service& service, const Mode& mode, std::size_t index) {
     if (status.is_sorry) return (mode.sorry || mode.sorry_pools) && eligibility != Eligibility::down;
     if (service.status.is_in_doubt) return false;
     if (selects_one(service)) return eligibility == Eligibility::ready && !mode.sorry && is_choice(service, index);
-    if (mode.panic) return status.role != Role::other;
+    if (mode.panic) return status.role != Role::other && !status.overrides.returned;
     return eligibility == Eligibility::ready && !mode.sorry && is_tier_needed(service, mode, index) &&
            !yields_to_sorry_pools(service, mode, index);
 }

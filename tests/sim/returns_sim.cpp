@@ -76,6 +76,7 @@ private:
                 if (random_.chance(30)) server.require = model::Require::any;
             }
             if (random_.chance(20)) service.select = model::Select::one;
+            if (service.select != model::Select::one && random_.chance(40)) service.panic_threshold = 70;
         }
     }
 

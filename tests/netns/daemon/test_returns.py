@@ -26,6 +26,15 @@ def test_the_deploy_of_a_broken_version_stops_also_across_a_restart(rig):
     assert server(master)["state"] == "up"
 
 
+@pytest.mark.full
+def test_a_repeated_weight_fails_again(rig):
+    master, _ = rig.members()
+    master.lvsctl("weight", S1, "0")
+    rig.health["s1"].close()
+    for _ in range(2):
+        assert "has not passed" in master.refusal("weight", S1, "1")
+
+
 def test_the_command_waits_for_the_check_of_the_other_director(rig):
     master, backup = rig.members(text=RARE_CHECKS)
     rule = ["OUTPUT", "-p", "tcp", "-d", rig.cluster["s1"].address(), "-j", "REJECT", "--reject-with", "tcp-reset"]

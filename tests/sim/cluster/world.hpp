@@ -170,7 +170,7 @@ struct Host {
     std::vector<Connection> connections;
     ipvs::SyncDaemons sync_daemons;
     bool has_sysctl = false, lacks_module = false, has_our_module = false;
-    bool forwards = true;  // only the choice of a data plane reads it
+    bool forwards = true;              // only the choice of a data plane reads it
     std::optional<IpAddress> refused;  // it takes no entry for this server
     std::set<IpAddress> once_refused;
     [[nodiscard]] bool had_refusal() const { return !once_refused.empty(); }

@@ -17,7 +17,8 @@ std::string router(const std::string& name, int vrid) {
 
 std::string service(const std::string& name, int port, const std::string& servers) {
     return fmt::format(
-        "[virtual_service.{}]\naddress = '192.0.2.1:{}'\nforward = 'nat'\nservers = [{}]\ncheck = {{ kind = 'tcp' }}\nresolve = "
+        "[virtual_service.{}]\naddress = '192.0.2.1:{}'\nforward = 'nat'\nservers = [{}]\ncheck = {{ kind = 'tcp' "
+        "}}\nresolve = "
         "'start'\n",
         name, port, servers);
 }
@@ -78,7 +79,8 @@ TEST(Director, TheOverridesOfARemovedServerAreShownUntilTheyAreEnded) {
 TEST(Director, ADrainNeedsForceOnlyIfClientsLoseTheirLastServerOrTheQuorum) {
     const auto refusal = [](const std::string& other, const std::string& keys, bool is_other_down = false) {
         Rig rig(
-            "[virtual_service.web]\naddress = '192.0.2.1:80'\nforward = 'nat'\ncheck = { kind = 'tcp' }\nservers = ['10.0.0.1:80', " +
+            "[virtual_service.web]\naddress = '192.0.2.1:80'\nforward = 'nat'\ncheck = { kind = 'tcp' }\nservers = "
+            "['10.0.0.1:80', " +
             other + "]\n" + keys);
         for (const auto& check : std::vector(rig.desired().checks.value))
             if (is_other_down && to_string(check.target) == "10.0.0.2:80")

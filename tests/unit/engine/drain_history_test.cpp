@@ -27,7 +27,7 @@ struct ModelServer {
     bool drains = false, drained = false;
     bool first = true, serves = false;
     std::optional<Time> rises;  // since when
-    bool returns = false;       // no check has run since it came back
+    bool returns = false;       // no check has passed since it came back
     bool is_in_table = false;
     int configured = 1;
     std::uint8_t tier = 0;
@@ -219,7 +219,7 @@ private:
                 engine_.on_verdict(now_, engine_.checks().at(i).id, *s.healthy, "said so", changes_);
                 model_.evaluate(now_);
                 engine_.on_run(now_, engine_.checks().at(i).id, {now_, *s.healthy}, changes_);
-                s.returns = false;
+                if (*s.healthy) s.returns = false;
                 break;
             case 3: {
                 std::optional<AdminOverride> word;
