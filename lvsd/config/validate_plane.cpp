@@ -215,12 +215,16 @@ private:
         if (!draft.address_known || addresses_.empty()) return;
         if (server.address.port == 0 && addresses_.front().port != 0)
             report_.add(draft.place, "a server cannot have port 0, expected a port from 1 to 65535 or none");
-        const auto is_itself = [&server](const Endpoint& own) {
-            const auto& address = server.address.address;
+
+        // Only this name has an address that is known without a lookup (RFC 6761, 6.3).
+        if (!server.host.empty() && server.host != "localhost") return;
+        const auto loopback = IpAddress::parse(server.address.address.is_v4() ? "127.0.0.1" : "::1");
+        const auto address = server.host.empty() ? server.address.address : *loopback;
+        const auto is_itself = [&](const Endpoint& own) {
             return model::overlap(own, {address, server.follows_port ? own.port : server.address.port}) &&
                    (own.address == address || address.is_loopback());
         };
-        if (server.host.empty() && std::ranges::any_of(addresses_, is_itself))
+        if (std::ranges::any_of(addresses_, is_itself))
             report_.add(draft.place, fmt::format("server {} is this service itself; give one of them another port",
                                                  written_address(server)));
     }

@@ -97,7 +97,9 @@ private:
 
 std::vector<std::string> names_of(const Service& service, const Server& server) {
     std::vector<std::string> names;
-    for (const auto& name : {server.name, to_string(server.address), to_string(server.address.address)}) {
+    const auto name_and_port = server.name.empty() ? "" : fmt::format("{}:{}", server.name, server.address.port);
+    for (const auto& name :
+         {server.name, name_and_port, to_string(server.address), to_string(server.address.address)}) {
         if (name.empty()) continue;
         names.push_back(name);
         names.push_back(service.name + '/' + name);

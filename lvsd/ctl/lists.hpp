@@ -26,7 +26,7 @@ struct Filter {
     std::size_t limit = 0;    // the largest number of rows; 0: all
 };
 
-// Returns the names by which a person can mean a server: its `name`, ADDRESS:PORT and ADDRESS, each also after SERVICE/.
+// Returns the names by which a person can mean a server: NAME[:PORT] and ADDRESS[:PORT], each also after SERVICE/.
 [[nodiscard]] std::vector<std::string> names_of(const state::Service& service, const state::Server& server);
 // Returns whether one of those names matches one of the patterns, or there is no pattern.
 [[nodiscard]] bool has_name(const state::Service& service, const state::Server& server,

@@ -45,7 +45,7 @@ MAY_INCLUDE = {
     "warden": {"announce", "checkers", "config", "ipvs", "runner", "vrrp"},
 }
 MAY_INCLUDE["director"] = set(MAY_INCLUDE) - {"ctl", "import"}
-MAY_INCLUDE["run"] = {"director", "preflight"}
+MAY_INCLUDE["run"] = {"director", "preflight", "vrrp"}
 MAY_INCLUDE["main.cpp"] = set(MAY_INCLUDE) - {"ctl", "import"}
 MAY_INCLUDE["backup"] = {"checkers", "cluster", "config", "director", "preflight"}
 MAY_INCLUDE["snmp"] = {"ctl", "state"}

@@ -28,6 +28,7 @@ constexpr Duration kProbeGap = std::chrono::milliseconds(250);  // switches with
 constexpr std::size_t kMaxProbes = 20;
 constexpr int kMaxPacketsRead = 1024;  // from one socket at a time, so that a flood cannot prolong the probe
 constexpr std::size_t kMaxNeighborsRead = 4096;
+constexpr Duration kAdvertPoll = std::chrono::milliseconds(20);
 constexpr Duration kShortestAdvertWait = std::chrono::milliseconds(2500), kLongestAdvertWait = std::chrono::seconds(5);
 
 struct NewAddress {
@@ -174,9 +175,16 @@ std::size_t find_holders(std::vector<NewAddress>& addresses) {
 
 // ---- the master -------------------------------------------------------------------------------------------
 
-// Adverts do not list excluded addresses. Any master may have those, so it is left to the master to probe them.
-void drop_advertised(vrrp::io::AdvertSocket& socket, const std::string& interface, std::vector<NewAddress>& held,
-                     AddressProbe& result) {
+// The parts of an advert that say which virtual router it belongs to.
+struct HeardAdvert {
+    IpAddress source;
+    vrrp::Version version;
+    Vrid vrid;
+    std::set<IpAddress> addresses{};
+};
+
+std::vector<HeardAdvert> receive_adverts(vrrp::io::AdvertSocket& socket) {
+    std::vector<HeardAdvert> adverts;
     std::expected<vrrp::io::Datagram, vrrp::Discard> datagram;
     for (int i = 0; i < kMaxPacketsRead && socket.receive(datagram); ++i) {
         if (!datagram) continue;
@@ -184,15 +192,30 @@ void drop_advertised(vrrp::io::AdvertSocket& socket, const std::string& interfac
         const auto advert = vrrp::parse(datagram->ip_header, datagram->message);
         if (!advert) continue;
 
-        std::set<IpAddress> listed;
+        HeardAdvert heard{datagram->ip_header.source, advert->version, advert->vrid};
         const std::size_t size = advert->family == Family::ipv4 ? 4 : 16;
         for (auto rest = advert->addresses; rest.size() >= size; rest = rest.subspan(size))
-            listed.insert(IpAddress::from_bytes(rest.first(size)));
+            heard.addresses.insert(IpAddress::from_bytes(rest.first(size)));
+        adverts.push_back(std::move(heard));
+    }
+    return adverts;
+}
 
+// Routers of different versions discard each other's adverts, so both would be master. IPv6 has only version 3.
+bool is_of_router(const HeardAdvert& advert, const model::VirtualRouter& router) {
+    const bool speaks_version_2 = router.version == 2 && advert.source.is_v4();
+    return advert.vrid == router.vrid && (advert.version == vrrp::Version::v2) == speaks_version_2;
+}
+
+// Adverts do not list excluded addresses. Any master may have those, so it is left to the master to probe them.
+void drop_advertised(vrrp::io::AdvertSocket& socket, const std::string& interface, std::vector<NewAddress>& held,
+                     AddressProbe& result) {
+    for (const auto& advert : receive_adverts(socket)) {
+        const auto& listed = advert.addresses;
         const auto is_of_master = [&](const NewAddress& each) {
-            if (each.router->interface != interface || each.router->vrid != advert->vrid) return false;
+            if (each.router->interface != interface || !is_of_router(advert, *each.router)) return false;
             return listed.contains(each.address) ||
-                   (!each.is_in_adverts && each.has_answered && each.address != datagram->ip_header.source);
+                   (!each.is_in_adverts && each.has_answered && each.address != advert.source);
         };
         for (const auto& each : held)
             if (is_of_master(each) && listed.contains(each.address)) result.advertised.insert(each.address);
@@ -219,7 +242,7 @@ void drop_those_of_masters(std::vector<NewAddress>& held, AddressProbe& result) 
 
     const auto end = monotonic_now() + wait;
     while (!held.empty() && monotonic_now() < end) {
-        std::this_thread::sleep_for(std::chrono::milliseconds(20));
+        std::this_thread::sleep_for(kAdvertPoll);
         for (auto& [interface, socket] : sockets)
             drop_advertised(socket, interface, held, result);
     }
@@ -241,6 +264,24 @@ AddressProbe probe_addresses(const std::vector<model::VirtualRouter>& routers, c
     for (const auto& each : addresses)
         result.foreign.emplace(each.address, each.holder);
     return result;
+}
+
+std::optional<IpAddress> find_vrid_conflict(const model::VirtualRouter& router) {
+    const auto& address = router.addresses.front().address;
+    const auto index = static_cast<int>(interface_index(router.interface));
+    auto socket = vrrp::io::AdvertSocket::open(address.family(), index, router.interface);
+    if (!socket) return std::nullopt;
+
+    const auto end = monotonic_now() + router.advert_interval * 3 / 2;
+    while (monotonic_now() < end) {
+        std::this_thread::sleep_for(kAdvertPoll);
+        for (const auto& advert : receive_adverts(*socket)) {
+            if (advert.vrid != router.vrid) continue;
+            if (is_of_router(advert, router) && advert.addresses.contains(address)) return std::nullopt;
+            return advert.source;
+        }
+    }
+    return std::nullopt;
 }
 
 }  // namespace lvs::director

@@ -4,6 +4,7 @@
 // (RFC 4861 7.2.2). It needs no running daemon, and changes nothing.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -19,5 +20,9 @@ namespace lvs::director {
 // addresses. Without CAP_NET_RAW, or on an interface that is missing or down, no other host answers.
 [[nodiscard]] AddressProbe probe_addresses(const std::vector<model::VirtualRouter>& routers,
                                            const std::set<IpAddress>& skipped = {});
+
+// Returns a host that advertises the VRID of `router` in another version of VRRP, or without the router's first address.
+// It listens for up to one and a half advert intervals. The router must have an address.
+[[nodiscard]] std::optional<IpAddress> find_vrid_conflict(const model::VirtualRouter& router);
 
 }  // namespace lvs::director

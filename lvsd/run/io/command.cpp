@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -19,6 +20,8 @@
 #include "lvsd/runtime/socket_address.hpp"
 #include "lvsd/runtime/socket_options.hpp"
 #include "lvsd/runtime/user_folders.hpp"
+#include "lvsd/runtime/warden_link.hpp"
+#include "vrrp/io/io.hpp"
 
 namespace lvs::run {
 namespace {
@@ -62,6 +65,16 @@ bool check_vip(const model::Config& config) {
     return faults.empty();
 }
 
+// Two virtual routers with one VRID elect one master, and nobody has the addresses of the other.
+bool check_vrid(const model::VirtualRouter& router) {
+    const auto other = director::find_vrid_conflict(router);
+    if (!other) return true;
+
+    complain(fmt::format("{} uses VRID {} for another virtual router; choose a free number with --vrid",
+                         to_string(*other), router.vrid.value()));
+    return false;
+}
+
 // The daemon would wait for the port with an alert, because it may have other services. A run has only this one.
 bool check_port(const model::VirtualService& service) {
     if (!service.runs_on(model::Planes::proxy)) return true;
@@ -84,6 +97,22 @@ bool check_port(const model::VirtualService& service) {
     }
 }
 
+// Returns false, after a message, if the run would serve nobody or harm another host.
+bool check_host(const Request& request, const model::Config& config, const director::Options& options) {
+    // After a run was killed, its warden holds the port and the VIP for this one.
+    if (call_warden(options.socket_path, std::chrono::seconds(1))) return true;
+
+    if (!request.vip) return check_port(config.services.front());
+    if (!director::check_capabilities(config)) return false;
+
+    // If the warden was killed, too, the VIP is still on this machine.
+    if (const auto cleared = vrrp::clear_leftovers(); !cleared) {
+        complain(to_string(cleared.error()));
+        return false;
+    }
+    return request.force || (check_vrid(config.routers.front()) && check_vip(config));
+}
+
 // The folders of one run. Only the parent removes them, because a child that restarts needs its state.
 class Workspace {
 public:
@@ -100,14 +129,13 @@ public:
         has_made_runtime_folder_ = ::access(runtime_folder().c_str(), F_OK) != 0;
         if (auto made = make_runtime_folder(); !made) return made;
 
-        auto name = runtime_folder() + "-XXXXXX";
-        if (::mkdtemp(name.data()) == nullptr) return fail_errno(errno, "create " + name);
-        folder_ = name;
+        const bool wants_default_socket = options.socket_path == default_socket();
+        const bool is_first = wants_default_socket && reserve_default_socket();
+        if (auto made = is_first ? make_fixed_folder() : make_unique_folder(); !made) return made;
 
         options.config_path = folder_ + "/lvsd.toml";
         options.state_dir = folder_ + "/state";
-        if (options.socket_path == default_socket() && !reserve_default_socket())
-            options.socket_path = folder_ + "/lvsd.sock";
+        if (wants_default_socket && !is_first) options.socket_path = folder_ + "/lvsd.sock";
         return write_file_atomically(options.config_path, text);
     }
 
@@ -118,6 +146,20 @@ private:
 
         lock_ = open_without_waiting(runtime_folder());
         return ::flock(lock_.get(), LOCK_EX | LOCK_NB) == 0;
+    }
+
+    // A run that was killed has left its state here. That state says which entries of IPVS are ours.
+    Result<void> make_fixed_folder() {
+        folder_ = runtime_folder() + "/run";
+        if (::mkdir(folder_.c_str(), 0700) != 0 && errno != EEXIST) return fail_errno(errno, "create " + folder_);
+        return {};
+    }
+
+    Result<void> make_unique_folder() {
+        auto name = runtime_folder() + "-XXXXXX";
+        if (::mkdtemp(name.data()) == nullptr) return fail_errno(errno, "create " + name);
+        folder_ = name;
+        return {};
     }
 
     std::string folder_;
@@ -158,9 +200,7 @@ int serve(const Request& request, director::Options options, const Daemon& daemo
     if (!generated) return kWrongRequest;
 
     const auto& config = *generated->loaded.config;
-    if (request.vip && !director::check_capabilities(config)) return kFailed;
-    if (!check_port(config.services.front())) return kFailed;
-    if (!request.force && !check_vip(config)) return kFailed;
+    if (!check_host(request, config, options)) return kFailed;
 
     // Ctrl-C also ends the reader of a pipe, and lvsd must still remove its addresses.
     (void)std::signal(SIGPIPE, SIG_IGN);

@@ -5,14 +5,17 @@ import json
 import os
 import pty
 import re
+import select
 import shutil
 import signal
 import subprocess
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
-from labkit import topology
+from labkit import routers, topology
+from labkit.director import Director
 from labkit.guides.page import steps, text_of
 from labkit.paths import ROOT
 from labkit.waiting import wait_for
@@ -60,6 +63,19 @@ def press_ctrl_c(process) -> int:
     return process.stop()
 
 
+def kill_together(pids: list[int]) -> None:
+    """None of the processes sees another one die. Returns when all have ended."""
+    processes = [os.pidfd_open(pid) for pid in pids]
+    for process in processes:
+        signal.pidfd_send_signal(process, signal.SIGSTOP)
+    for process in processes:
+        with suppress(ProcessLookupError):  # a worker dies with its parent
+            signal.pidfd_send_signal(process, signal.SIGKILL)
+    for process in processes:
+        select.select([process], [], [])
+        os.close(process)
+
+
 @pytest.fixture
 def laptop(make_cluster):
     node = make_cluster(SITE)["c1"]
@@ -78,7 +94,8 @@ def test_the_line_of_the_readme_serves_for_a_normal_user_and_leaves_nothing(lapt
     second.stop()
     wait_for(lambda: re.search(r"(?m)^\d\d:\d\d:\d\d .*:8002 is down.*refused", lvsd.output()), 30, "a line names the failed server")
     assert all(is_served(laptop.node) for _ in range(4))
-    assert laptop.run("lvsctl", "drain", "127.0.0.1:8002").returncode == 0
+    for command in ("status", "drain"):
+        assert laptop.run("lvsctl", command, "localhost:8002").returncode == 0
 
     assert press_ctrl_c(lvsd) == 0
     assert "error" not in lvsd.output()
@@ -136,6 +153,37 @@ def test_the_address_of_another_host_is_no_vip(make_cluster):
     assert done.returncode == 1 and "belongs to the host" in done.stderr
 
 
+@pytest.mark.full
+@pytest.mark.parametrize("address, version", [("10.77.0.77", 3), (SITE.vip, 2)], ids=["other_address", "other_version"])
+def test_the_vrid_of_another_virtual_router_is_refused(make_cluster, address, version):
+    cluster = make_cluster(SITE)
+    vrid = SITE.vip.rpartition(".")[2]
+    Director(cluster["d2"], routers.router("other", vrid, [address], interval="1s", extra=f"version = {version}")).start()
+    wait_for(lambda: address in cluster["d2"].addresses(), 30, "the other router has a master")
+
+    done = Machine(cluster["d1"]).run("timeout", "15", "lvsd", "run", "--vip", SITE.vip, ":80", cluster["s1"].address())
+    assert done.returncode == 1 and "--vrid" in done.stderr
+
+
+@pytest.mark.parametrize("victims", ["lvsd(-init)?", "lvsd.*"], ids=["daemon", "warden_too"])
+def test_the_same_line_serves_again_after_a_kill(make_cluster, victims):
+    cluster = make_cluster(SITE)
+    server = f"{cluster['s1'].address()}:8000"
+    cluster["s1"].serve("web", server)
+    machine = Machine(cluster["d1"])
+    line = ["lvsd", "run", "--vip", f"{SITE.vip}/24", ":80", server]
+    first = machine.start(*line)
+    wait_for(lambda: is_served(cluster["c1"], SITE.vip), 30, "it serves")
+
+    pids = subprocess.check_output(["pgrep", "--session", str(first.pid), "--exact", victims]).split()
+    kill_together([int(pid) for pid in pids])
+    second = machine.start(*line, name="second")
+    wait_for(lambda: "started" in second.output() and is_served(cluster["c1"], SITE.vip), 30, "it serves again")
+
+    assert press_ctrl_c(second) == 0
+    assert list(machine.root.glob("run/*/*")) == []
+
+
 def test_the_folder_of_another_user_is_refused(laptop):
     (laptop.root / "tmp/lvsd-65534").mkdir()
     done = laptop.run(*LOCAL_LINE)
@@ -164,6 +212,7 @@ def test_the_same_line_on_two_machines_makes_a_pair(make_cluster, version, vip, 
 @pytest.mark.parametrize("words, advice", [
     (":8080", "SERVER is required"),
     ("--htp-check / :8080 localhost:8001", "--http-check"),
+    (":8080 localhost", "is this service itself"),
     (":80800 localhost:8001", "80800"),
     ("--vip 192.0.2.300/24 :80 10.0.0.11:80", "expected an address such as"),
     ("--vip 203.0.113.77/24 :80 10.0.0.11:80", "--interface NAME"),
