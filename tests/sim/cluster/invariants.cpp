@@ -395,11 +395,14 @@ void World::check_settled(Host& host) {
     auto config = config_;
     (void)director::add_servers(config, added_servers(host));
     config = with_addresses(std::move(config), addresses);
-    const auto full_nat = director::resolve_full_nat(config, full_nat_facts(host, config), {});
+
+    // Unlike after a fresh start, an address that lvsd-proxy has served stays there.
+    const auto full_nat = director::resolve_full_nat(config, full_nat_facts(host, config), desired.handoff->proxied);
     if (desired.kernel.value.source_nat.value_or(ipvs::SourceNat{}) != full_nat.source_nat)
         fail(host, "a fresh start would have other rules for full NAT");
     for (std::size_t i = 0; i < config_.services.size(); ++i)
         if (config_.services[i].plane == model::DataPlane(model::IpvsPlane{.is_optional = true}) &&
+            fallback_of(desired.config->services.at(i).plane) != model::Fallback::already_proxied &&
             desired.config->services.at(i).runs_on(model::Planes::ipvs) != (host.has_our_module || host.forwards))
             fail(host, "a service without `forward` has the wrong data plane");
     fresh.configure(now, std::move(config), changes);

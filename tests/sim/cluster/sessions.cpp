@@ -64,9 +64,16 @@ void World::check_sessions(Host& host) {
         const auto& servers = status.services.at(static_cast<std::size_t>(service - services.data())).servers;
         const auto& shown = *std::ranges::find(servers, session.server, &state::Server::address);
         const bool is_out = !shown.overrides.empty() && shown.overrides.front().kind != state::OverrideKind::weight;
-        const bool has_ended = shown.state == state::ServerState::down || shown.state == state::ServerState::drained;
+
+        // A server that returns is shown as down after one failed run. Its sessions end only with the verdict.
+        const auto& overrides = host.daemon->desired().handoff->overrides;
+        const auto own = overrides.find({service->name, session.server});
+        const bool returns = own != overrides.end() && own->second.returned;
+        const bool has_ended =
+            (shown.state == state::ServerState::down && !returns) || shown.state == state::ServerState::drained;
         if (has_ended && shown.effective_weight == 0 && (is_out || service->on_failure == model::OnFailure::remove))
-            fail(host, "a session outlives its server " + to_string(session.server));
+            fail(host, fmt::format("a session outlives its server {}, which is {}: {}", to_string(session.server),
+                                   to_string(shown.state), shown.reason));
         if (host.daemon->count_requests(service->name, proxy::stats_key(session.server)).active == 0)
             fail(host, "nobody counts a session with " + to_string(session.server));
     }

@@ -137,6 +137,12 @@ void World::reconcile_routers(Host& host, const director::DesiredRouters& desire
     const auto identities = identities_of(desired.config.routers);
     for (std::size_t i = 0; i < identities.size(); ++i)
         wanted.emplace(identities[i].keys.front(), &desired.config.routers[i]);
+
+    // A notify program remembers its last call when its router gets another VRID. An owner then is master at once.
+    std::map<std::string, std::string> notified;
+    for (const auto& [election, router] : host.routers)
+        if (!wanted.contains(election)) notified[router.name] = router.notified;
+
     std::erase_if(host.routers, [&wanted](const auto& entry) { return !wanted.contains(entry.first); });
     for (const auto& [election, of] : wanted) {
         vrrp::Config config;
@@ -145,6 +151,7 @@ void World::reconcile_routers(Host& host, const director::DesiredRouters& desire
         config.preempt = of->preempt;
         config.refresh_interval = {};
         const auto [entry, is_new] = host.routers.try_emplace(election, Router{of->name, vrrp::Machine(config), *of});
+        if (is_new && config.priority == Priority::of(255)) entry->second.notified = notified[of->name];
         entry->second.may_be_misinformed |= entry->second.name != of->name && entry->second.start != host.starts;
         entry->second.start = host.starts;
         entry->second.name = of->name;
