@@ -23,6 +23,7 @@
 #include "lvsd/peers/stance.hpp"
 #include "lvsd/peers/vote.hpp"
 #include "lvsd/preflight/configured_paths.hpp"
+#include "lvsd/preflight/ipsec_drops.hpp"
 #include "lvsd/preflight/obstacles.hpp"
 #include "lvsd/proxy/move.hpp"
 #include "lvsd/runner/command.hpp"
@@ -93,6 +94,7 @@ struct TableFound {  // answers ReadTable; the table is empty if it cannot be re
 struct KernelRead {  // the counters of `scope` are current
     const ipvs::Table* table = nullptr;
     ipvs::Scope scope;
+    preflight::IpsecDrops ipsec_drops{};  // read at the same time
 };
 struct ConnectionsFailed {
     std::vector<ipvs::FailureReport> reports;

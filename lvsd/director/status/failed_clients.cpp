@@ -4,23 +4,32 @@
 #include <algorithm>
 
 namespace lvs::director {
+namespace {
 
-void FailedClients::on_read(Time now, const ipvs::Table& table, const ipvs::Scope& scope) {
+// A counter that was set to zero has not grown.
+std::uint64_t growth(std::uint64_t from, std::uint64_t to) {
+    return to - std::min(from, to);
+}
+
+}  // namespace
+
+void FailedClients::on_read(Time now, const ipvs::Table& table, const ipvs::Scope& scope, const HostIpsec& host) {
     if (scope) {
         for (const auto& key : *scope)
             if (const auto found = table.find(key); found != table.end())
-                read_service(now, key, found->second);
+                read_service(now, key, found->second, host);
             else
                 entries_.erase(key);
         return;
     }
     std::erase_if(entries_, [&table](const auto& entry) { return !table.contains(entry.first); });
     for (const auto& [key, service] : table)
-        read_service(now, key, service);
+        read_service(now, key, service, host);
     has_read_ = true;
 }
 
-void FailedClients::read_service(Time now, const ipvs::ServiceKey& key, const ipvs::Service& service) {
+void FailedClients::read_service(Time now, const ipvs::ServiceKey& key, const ipvs::Service& service,
+                                 const HostIpsec& host) {
     // UDP, also behind a firewall mark, may have no answers.
     const auto* address = std::get_if<ipvs::AddressKey>(&key);
     const bool is_answered = address != nullptr && address->protocol != ipvs::Protocol::udp;
@@ -31,7 +40,7 @@ void FailedClients::read_service(Time now, const ipvs::ServiceKey& key, const ip
         auto& entry = entries_[key][at];
         if (before && before.mapped().contains(at)) entry = before.mapped().at(at);
         const auto last = std::exchange(entry.last, dest);
-        if (has_read_) entry.ipsec.update(now, last, dest);
+        if (has_read_) entry.ipsec.update(now, last, dest, drops_on_path(host, at.address.address));
         if (dest.source_port_exhausted > last.source_port_exhausted && has_read_)
             entry.failures.last_source_port_exhausted = now;
         if (counters.in_packets < last.counters.in_packets)  // the counters were set to zero
@@ -49,11 +58,32 @@ void FailedClients::read_service(Time now, const ipvs::ServiceKey& key, const ip
     }
 }
 
+std::optional<FailedClients::PathDrops> FailedClients::drops_on_path(const HostIpsec& host, const IpAddress& server) {
+    if (host.paths == nullptr || !host.paths->contains(server)) return std::nullopt;
+    const auto& path = host.paths->at(server);
+    if (path.protected_sources.empty()) return std::nullopt;
+
+    // An interface has no name here before its counter is known, so that its old errors do not look like new ones.
+    const auto errors = host.drops.outbound.find(path.interface);
+    if (errors == host.drops.outbound.end()) return PathDrops{"", host.drops.inbound};
+    return PathDrops{path.interface, host.drops.inbound, errors->second};
+}
+
 // A few drops among many packets are no outage: the keys were being negotiated, or somebody has forged a reply.
-void FailedClients::IpsecStreak::update(Time now, const ipvs::Dest& before, const ipvs::Dest& after) {
-    const auto growth = [](std::uint64_t from, std::uint64_t to) { return to - std::min(from, to); };
-    const auto dropped = growth(before.ipsec_drops, after.ipsec_drops);
+void FailedClients::IpsecStreak::update(Time now, const ipvs::Dest& before, const ipvs::Dest& after,
+                                        std::optional<PathDrops> of_path) {
     const auto requests = growth(before.counters.in_packets, after.counters.in_packets);
+    const auto responses = growth(before.counters.out_packets, after.counters.out_packets);
+    auto dropped = growth(before.ipsec_drops, after.ipsec_drops);
+
+    // An xfrm interface answers with ICMP errors, and IPVS counts those as responses. So only the inbound drops can be
+    // held against the responses.
+    if (of_path && last_of_path && of_path->interface == last_of_path->interface) {
+        const auto unsent = growth(last_of_path->outbound, of_path->outbound);
+        const auto undecrypted = responses == 0 ? growth(last_of_path->inbound, of_path->inbound) : 0;
+        dropped = std::max(dropped, std::min(unsent + undecrypted, requests));
+    }
+    last_of_path = std::move(of_path);
 
     if (2 * dropped > requests) {
         drops += dropped;

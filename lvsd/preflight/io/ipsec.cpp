@@ -9,7 +9,9 @@
 
 #include <cstring>
 
+#include "lvsd/base/text.hpp"
 #include "lvsd/runtime/netlink.hpp"
+#include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::preflight {
 namespace {
@@ -31,6 +33,20 @@ bool has_ipsec_policies() {
 Prefix prefix_of(const xfrm_address_t& address, std::uint8_t length, std::uint16_t family) {
     const std::size_t size = family == AF_INET ? sizeof address.a4 : sizeof address.a6;
     return {IpAddress::from_bytes({address.in6.s6_addr, size}), length};
+}
+
+// A line of /proc/net/dev has a name, eight counters for receiving, and then the bytes, packets and errors of sending.
+std::map<std::string, std::uint64_t> read_transmit_errors() {
+    constexpr std::size_t kErrorsColumn = 11;
+    const auto devices = read_file("/proc/net/dev").value_or("");
+
+    std::map<std::string, std::uint64_t> errors;
+    for (const auto line : lines_of(devices)) {
+        const auto words = split_words(line, " :");
+        const auto count = words.size() > kErrorsColumn ? parse_number(words[kErrorsColumn]) : std::nullopt;
+        if (count) errors.emplace(words[0], *count);
+    }
+    return errors;
 }
 
 }  // namespace
@@ -55,6 +71,20 @@ std::vector<IpsecSelector> read_protected_traffic() {
     const auto request = netlink::make_message(XFRM_MSG_GETPOLICY, NLM_F_DUMP, xfrm_userpolicy_id{});
     socket.request(netlink::bytes_of(request), on_policy);
     return selectors;
+}
+
+IpsecDrops read_ipsec_drops() {
+    const auto statistics = read_file("/proc/net/xfrm_stat").value_or("");
+
+    IpsecDrops drops;
+    for (const auto line : lines_of(statistics)) {
+        const auto words = split_words(line, " \t");
+        if (words.size() != 2) continue;
+
+        if (words[0] == "XfrmInNoStates") drops.inbound = parse_number(words[1]).value_or(0);
+        if (words[0] == "XfrmOutNoStates" && words[1] != "0") drops.outbound = read_transmit_errors();
+    }
+    return drops;
 }
 
 std::optional<std::string> ipsec_warning(const model::Config& config, const HostFacts& facts) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "lvsd/preflight/ipsec_drops.hpp"
 #include "lvsd/preflight/preflight.hpp"
 
 namespace lvs::preflight {
@@ -19,6 +20,9 @@ struct IpsecSelector {
 
 // Returns the selectors of the outbound policies that protect packets. Without CAP_NET_ADMIN it finds none.
 [[nodiscard]] std::vector<IpsecSelector> read_protected_traffic();
+
+// Reads the counters of this network namespace. They are 0 if the kernel keeps no statistics for IPsec.
+[[nodiscard]] IpsecDrops read_ipsec_drops();
 
 // Returns a warning if a service uses the kernel's own IPVS on a host that has such policies. Without CAP_NET_ADMIN it
 // finds none.

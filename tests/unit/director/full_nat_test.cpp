@@ -384,6 +384,43 @@ TEST(FailedClients, IpsecStopsAServerWhileItDropsMostPackets) {
     EXPECT_FALSE(is_stopped_after({})) << "the clients have gone to another director";
 }
 
+TEST(FailedClients, MissingKeysOfTheHostCountOnlyOnTheProtectedPathOfABusyServer) {
+    struct EachSecond {
+        std::uint64_t requests = 5, responses = 0, undecrypted = 0, unsent = 0;
+        std::string dropping_interface = "vpn";
+        bool is_protected = true;
+    };
+    const auto is_stopped = [](const EachSecond& each) {
+        const ipvs::AddressKey key{ipvs::Protocol::udp, {}};
+        std::map<IpAddress, Path> paths;
+        paths[IpAddress()].interface = "vpn";
+        if (each.is_protected) paths[IpAddress()].protected_sources.emplace();
+
+        FailedClients failed;
+        ipvs::Table table;
+        HostIpsec host{.drops = {.inbound = 1000, .outbound = {{"vpn", 1000}}}, .paths = &paths};
+        for (int second = 0; second < 4; ++second) {
+            auto& counters = table[key].dests[{}].counters;
+            counters.in_packets += each.requests;
+            counters.out_packets += each.responses;
+            host.drops.inbound += each.undecrypted;
+            host.drops.outbound[each.dropping_interface] += each.unsent;
+            failed.on_read({}, table, std::nullopt, host);
+        }
+        return failed.stopped_by_ipsec(key).has_value();
+    };
+
+    EXPECT_TRUE(is_stopped({.undecrypted = 5}));
+    EXPECT_TRUE(is_stopped({.responses = 5, .unsent = 5})) << "these responses are ICMP errors";
+
+    EXPECT_FALSE(is_stopped({})) << "the drops are old";
+    EXPECT_FALSE(is_stopped({.undecrypted = 1, .unsent = 1})) << "most packets have passed";
+    EXPECT_FALSE(is_stopped({.responses = 1, .undecrypted = 5})) << "it answers";
+    EXPECT_FALSE(is_stopped({.requests = 0, .undecrypted = 5, .unsent = 5})) << "it is idle";
+    EXPECT_FALSE(is_stopped({.unsent = 5, .dropping_interface = "other"}));
+    EXPECT_FALSE(is_stopped({.undecrypted = 5, .unsent = 5, .is_protected = false}));
+}
+
 TEST_F(FailedClientsTest, ALackOfPortsIsAnAlertForAnHour) {
     EXPECT_THAT(alerts_after({9, 9, 9}, {}, 5), testing::IsEmpty()) << "before this lvsd";
     EXPECT_THAT(alerts_after({9, 9, 9}, {}, 6), testing::ElementsAre(testing::StartsWith("source-port-exhausted: ")));

@@ -3,6 +3,7 @@
 
 import json
 import socket
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pytest
@@ -41,6 +42,41 @@ def test_an_alert_says_that_ipsec_drops_the_packets(make_cluster, serve):
                 wait_for(lambda: "IPsec" in alert_after_a_query(), 60, "the alert")
                 assert director.status()["services"][0]["state"] == "failing"
             wait_for(lambda: not alert_after_a_query(), 60, "its end")
+
+
+@contextmanager
+def interface_without_a_key(leg: ipsec.Leg):
+    """The route to the server leads into an xfrm interface, as in a route-based VPN."""
+    leg.director.run(["ip", "-batch", "-"], input="link add vpn up type xfrm dev eth0 if_id 7\n"
+                     f"route add {leg.peer_address} dev vpn src {leg.director.address(4)}\n")
+    with ipsec.policies(leg.director, f"policy add src 0.0.0.0/0 dst 0.0.0.0/0 dir out if_id 7 tmpl {ipsec.association(leg, 'tunnel')}"):
+        yield
+    leg.director.run(["ip", "link", "del", "vpn"])
+
+
+@contextmanager
+def no_key_for_responses(leg: ipsec.Leg):
+    with ipsec.protected(leg):
+        ipsec.xfrm(leg.director, f"state deleteall src {leg.peer_address}")
+        yield
+
+
+@pytest.mark.parametrize("fault", [interface_without_a_key, no_key_for_responses])
+def test_an_alert_says_that_a_key_is_missing_outside_the_module(make_cluster, serve, fault):
+    cluster = make_cluster(shared.site())
+    serve(cluster["s3"])
+    service = shared.service("dns", f"{VIP}:53", "192.0.2.13:7", f'protocol = "udp"\nsource_addresses = ["{VIP}"]')
+    director = shared.master(cluster["d1"], 'global.reconcile_interval = "1s"\n' + shared.router() + service)
+
+    with shared.connect(cluster["c1"], VIP, 53, socket.SOCK_DGRAM) as session:
+        def alert_after_a_query() -> str:
+            with suppress(OSError):  # an xfrm interface answers with an ICMP error
+                session.send(b"?")
+            return director.evidence("no-answers")
+
+        with fault(ipsec.Leg(cluster["d1"], VIP, cluster["s3"], "192.0.2.13")):
+            wait_for(lambda: "IPsec" in alert_after_a_query(), 40, "the alert")
+        wait_for(lambda: not alert_after_a_query(), 40, "its end")
 
 
 def test_the_source_is_an_address_that_ipsec_protects(make_cluster, serve):

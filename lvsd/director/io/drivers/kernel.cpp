@@ -6,6 +6,7 @@
 
 #include "ipvs/io/direct.hpp"
 #include "lvsd/director/io/wall_time.hpp"
+#include "lvsd/preflight/io/ipsec.hpp"
 #include "lvsd/runtime/interface.hpp"
 
 namespace lvs::director {
@@ -26,7 +27,7 @@ KernelDriver::KernelDriver(asio::io_context& loop, const Desired& desired, metri
                      [this](ipvs::NftTable::News news) { on_nft_table(client_filter_, news); }) {
     settings_.inherit(desired.handoff->sysctls);
     reconciler_.on_table([this](const ipvs::Scope& scope) {
-        callbacks_.handle(KernelRead{&reconciler_.table(), scope});
+        callbacks_.handle(KernelRead{&reconciler_.table(), scope, preflight::read_ipsec_drops()});
     });
     kernel_.watch_failures([this](const std::vector<ipvs::FailureReport>& reports) {
         for (const auto& report : reports)
