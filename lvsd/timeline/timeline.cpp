@@ -4,18 +4,30 @@
 #include <algorithm>
 
 #include "lvsd/base/messages.hpp"
+#include "lvsd/model/states.hpp"
 #include "lvsd/state/user.hpp"
 
 namespace lvs::timeline {
 namespace {
+
+// A drain and its end lead a server through these states. A failure and a recovery need none of them.
+bool is_state_of_drain(std::string_view word) {
+    using enum model::ServerState;
+    const auto state = model::from_word<model::ServerState>(word);
+    return state == draining || state == drained || state == starting;
+}
 
 Quota quota_of(const events::Event& event) {
     using events::Subject;
     const auto has = [&event](std::string_view name) {
         return std::ranges::any_of(event.details, [name](const auto& detail) { return detail.first == name; });
     };
+
     if (has("user") || event.name() == ev::override_changed.name) return Quota::operators;
     if (event.name() == ev::alert.name) return Quota::directors;
+    if (event.name() == ev::server_state.name && (is_state_of_drain(event.from) || is_state_of_drain(event.to)))
+        return Quota::drains;
+
     const bool is_frequent = has("service") || event.subject == Subject::check || event.subject == Subject::table;
     return is_frequent ? Quota::servers : Quota::directors;
 }

@@ -26,8 +26,9 @@ namespace lvs::timeline {
 
 using Record = cluster::EventRecord;
 
-// Each has its own room, so a flapping server pushes out neither a failover nor a drain.
-enum class Quota : std::uint8_t { operators, directors, servers };
+// Each has its own room. So a flapping server pushes out neither a failover nor a command, and the states through which
+// drains lead their servers push out no failure of a server.
+enum class Quota : std::uint8_t { operators, directors, servers, drains };
 inline constexpr std::size_t kQuotaBytes = 8U << 20U;  // by bytes_of()
 // In a full quota, the owner with the most bytes loses its oldest event. So a flood soon pushes out only itself. If no
 // owner has more than one of this many shares, the oldest event of all goes: many quiet owners must not leave a busy one

@@ -120,7 +120,7 @@ void Store::insert(const Record& record) {
         "sequence < ?2",
         {record.run, record.sequence, last_id_ + 1});
     if (error_ != SQLITE_OK || sqlite3_changes(database_.get()) == 0) return;
-    const auto quota = std::min<std::uint64_t>(record.quota, static_cast<std::uint64_t>(Quota::servers));
+    const auto quota = std::min<std::uint64_t>(record.quota, static_cast<std::uint64_t>(Quota::drains));
     run("INSERT INTO events VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)",
         {++last_id_, record.run, record.sequence, record.director, record.time, quota, record.owner, bytes_of(record),
          record.json});

@@ -46,7 +46,17 @@ protected:
     static constexpr std::size_t kRoom = 50'000;
 
     void add(const EventId& id, const std::string& message, const events::Details& details) {
-        auto event = events::daemon_event(id, Level::notice, message, details);
+        add(events::daemon_event(id, Level::notice, message, details));
+    }
+
+    void add_state_of_server(const std::string& message, const std::string& from, const std::string& to) {
+        auto event = events::daemon_event(ev::server_state, Level::notice, message, {{"service", "web"}});
+        event.from = from;
+        event.to = to;
+        add(event);
+    }
+
+    void add(events::Event event) {
         event.sequence = ++sequence_;
         ASSERT_TRUE(first_.add({record_of(event, 1, "d1")}));
 
@@ -91,6 +101,21 @@ TEST_F(FullTimeline, AnAccountPushesOutOnlyItsOwnCommandsAndTheirConsequences) {
     expect_on_both("a failover", 1);
     expect_on_both("flood 0", 0);
     expect_on_both("flood 499", kEventsOfDrain);
+}
+
+TEST_F(FullTimeline, DrainsPushOutNoFailureOfTheirOwnService) {
+    add_state_of_server("it has failed", "up", "down");
+    add_state_of_server("it works again", "down", "up");
+
+    const std::array states{"up", "draining", "drained", "starting", "down", "draining", "up"};
+    for (int round = 0; round < 100; ++round)
+        for (std::size_t i = 1; i < states.size(); ++i)
+            add_state_of_server("round " + std::to_string(round), states.at(i - 1), states.at(i));
+
+    expect_on_both("it has failed", 1);
+    expect_on_both("it works again", 1);
+    expect_on_both("round 0", 0);
+    expect_on_both("round 99", 6);
 }
 
 TEST_F(FullTimeline, OldEventsOfManyServicesLeaveRoomForAnIncident) {
