@@ -67,7 +67,7 @@
 // have been replaced meanwhile, so its health is out of date. Its checks run at once. It gets no new connections, and counts
 // for no quorum and no guard, until each has passed or has marked it down in a run that began after the return. With
 // require = any, one such pass is enough. Meanwhile it is `starting`, or `down` after a failed run, and keeps its connections.
-// If its checks mark it down instead, not even panic mode uses it until they have passed.
+// If its checks mark it down instead, panic mode uses it only while no other server passes them either.
 //
 // Equal checks of the same target run only once, and all servers that have this check share the result. A check keeps
 // its id across reloads as long as a server uses it. A server keeps its state and history across a reload as long as

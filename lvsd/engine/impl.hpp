@@ -123,6 +123,7 @@ struct Standing {  // the facts about other servers on which the eligibility of 
 struct Mode {
     bool quorum = false;
     bool panic = false;
+    bool all_fail = false;  // in panic: no server is usable, so even one that has failed since its return serves
     bool sorry = false;
     bool sorry_pools = false;  // ServiceStatus::has_sorry_pools
     std::size_t last_tier = 0;

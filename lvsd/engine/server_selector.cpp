@@ -104,7 +104,7 @@ bool is_chosen(const Service& service, const Mode& mode, std::size_t index) {
     if (status.is_sorry) return (mode.sorry || mode.sorry_pools) && eligibility != Eligibility::down;
     if (service.status.is_in_doubt) return false;
     if (selects_one(service)) return eligibility == Eligibility::ready && !mode.sorry && is_choice(service, index);
-    if (mode.panic) return status.role != Role::other && !status.overrides.returned;
+    if (mode.panic) return status.role != Role::other && (mode.all_fail || !status.overrides.returned);
     return eligibility == Eligibility::ready && !mode.sorry && is_tier_needed(service, mode, index) &&
            !yields_to_sorry_pools(service, mode, index);
 }
@@ -125,6 +125,7 @@ Mode mode_of(const Service& service) {
     out.quorum = has_quorum(service);
     const auto wanted = sums.total - sums.other_role;
     out.panic = sums.unknown == 0 && wanted != 0 && sums.ready * 100 < config.panic_threshold * wanted;
+    out.all_fail = out.panic && sums.usable == 0;
     out.sorry = !out.quorum && !out.panic && is_sorry_ready(service);
     out.sorry_pools = service.pools.without_quorum != 0 && !out.panic && is_sorry_ready(service);
     out.last_tier = last_tier_of(config, sums.ready_weight);

@@ -4,7 +4,8 @@
 // of checks that are under way for any time, reloads and restarts. The engine and the counting of `rise` and `fall` are real.
 //
 // Safety: a server that has returned gets clients, counts for the guard, and is called fit only after it has passed in
-// runs that began after its return. Liveness: those runs are requested at once, and working servers serve in the end.
+// runs that began after its return. Only panic mode may use it before, and only while no server passes its checks.
+// Liveness: those runs are requested at once, a service in panic mode serves, and working servers serve in the end.
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -38,6 +39,7 @@ public:
             verify();
         }
 
+        if (failure_.empty()) verify_panic();
         if (failure_.empty()) verify_recovery();
         return failure_;
     }
@@ -203,8 +205,13 @@ private:
         if (needs_any ? std::ranges::any_of(server.checks, has_passed) : std::ranges::all_of(server.checks, has_passed))
             return;
 
-        require(server.effective_weight == 0, i, k, "gets clients without a new check");
-        require(!counts_for_guard(service, server), i, k, "counts for the guard without a new check");
+        const auto serves_well = [](const auto& each) {
+            return each.state == engine::ServerState::up && each.effective_weight > 0;
+        };
+        const bool may_serve = service.panics && std::ranges::none_of(service.servers, serves_well);
+        const bool serves = server.effective_weight > 0;
+        require(!serves || may_serve, i, k, "gets clients without a new check");
+        require(serves || !counts_for_guard(service, server), i, k, "counts for the guard without a new check");
         require(!engine_.why_unfit({services_[i].name, server.address}, *use.returned).empty(), i, k, "is called fit");
     }
 
@@ -215,14 +222,33 @@ private:
                 verify_server(i, k, urgent);
     }
 
-    void verify_recovery() {
+    void end_overrides_and_check(bool are_checks_broken) {
         for (auto& [target, check] : checks_)
-            check.is_broken = false;
+            check.is_broken = are_checks_broken;
         for (const auto& [id, value] : engine::OverrideMap(engine_.overrides())) {
             engine_.set_admin(now_, id, std::nullopt, changes_);
             engine_.set_weight(now_, id, std::nullopt, changes_);
         }
         run_all_checks();
+    }
+
+    // The checks are wrong for all servers, and an operator drains each server and enables it again.
+    void verify_panic() {
+        for (const auto& service : services_)
+            for (const auto& server : service.servers)
+                engine_.set_admin(now_, {service.name, server.address}, engine::AdminOverride{}, changes_);
+        end_overrides_and_check(true);
+        run_all_checks();
+
+        const auto serves = [](const auto& server) { return server.effective_weight > 0; };
+        for (std::size_t i = 0; i < kServices; ++i) {
+            const auto& service = *engine_.service(services_[i].name);
+            require(!service.panics || std::ranges::any_of(service.servers, serves), i, 0, "is unused in panic mode");
+        }
+    }
+
+    void verify_recovery() {
+        end_overrides_and_check(false);
 
         for (std::size_t i = 0; i < kServices; ++i) {
             for (std::size_t k = 0; k < kServers; ++k) {

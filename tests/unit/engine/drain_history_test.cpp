@@ -28,6 +28,7 @@ struct ModelServer {
     bool first = true, serves = false;
     std::optional<Time> rises;  // since when
     bool returns = false;       // no check has passed since it came back
+    bool has_failed = false;    // a check has failed since then
     bool is_in_table = false;
     int configured = 1;
     std::uint8_t tier = 0;
@@ -47,6 +48,7 @@ struct Model {
         const bool goes_on = s.admin && value;
         s.drains = value.has_value();
         if (!goes_on) s.drained = false;
+        if (s.admin) s.has_failed = false;
         s.returns = !value && (s.returns || s.admin);
         s.admin = std::move(value);
     }
@@ -54,7 +56,10 @@ struct Model {
         auto& s = servers.at(i);
         const bool had_none = s.wanted() == 0;
         s.weight = std::move(value);
-        if (had_none && s.wanted() > 0 && !s.admin) s.returns = true;
+        if (!had_none || s.wanted() == 0 || s.admin) return;
+
+        s.returns = true;
+        s.has_failed = false;
     }
     void pass(Time now) {
         for (std::size_t i = 0; i < kServers; ++i) {
@@ -84,8 +89,10 @@ struct Model {
         for (const auto& s : servers)
             serving += s.serves ? 1 : 0;
         const bool others = serving > 0;
+        const bool all_fail = panic && weight == 0;
         for (auto& s : servers) {
-            const bool serve = !s.admin && !s.returns && (panic || (s.ready() && !sorry && s.tier <= last));
+            const bool waits_for_checks = s.returns && !(all_fail && s.has_failed && s.healthy == false);
+            const bool serve = !s.admin && !waits_for_checks && (panic || (s.ready() && !sorry && s.tier <= last));
             if (serve != s.serves) {
                 if (serve && !others && !s.first) revived_ = now;
                 const bool revives = revived_ && now - *revived_ < of.slow_start;
@@ -220,6 +227,7 @@ private:
                 model_.evaluate(now_);
                 engine_.on_run(now_, engine_.checks().at(i).id, {now_, *s.healthy}, changes_);
                 if (*s.healthy) s.returns = false;
+                s.has_failed = !*s.healthy;
                 break;
             case 3: {
                 std::optional<AdminOverride> word;
