@@ -10,6 +10,8 @@
 #include <memory>
 #include <vector>
 
+#include "lvsd/runtime/capabilities.hpp"
+
 namespace lvs::dbus {
 
 inline constexpr auto kNoUser = static_cast<uid_t>(-1);
@@ -19,8 +21,16 @@ struct Credentials {    // a client as it was when it connected
     uid_t user = 0;
     std::vector<gid_t> groups{};
     bool is_in_group = false;  // kGroup
-    // Root and the user who has started lvsd may do everything.
-    [[nodiscard]] bool owns_daemon() const { return user == 0 || user == ::geteuid(); }
+
+    // Root may do everything. So may the user who has started lvsd, unless lvsd has more rights than that user. A low
+    // port does not count.
+    [[nodiscard]] bool owns_daemon() const {
+        if (user == 0) return true;
+        if (user != ::geteuid()) return false;
+
+        auto rights = effective_capabilities();
+        return rights && rights->reset(CAP_NET_BIND_SERVICE).none();
+    }
     [[nodiscard]] bool is_admin() const { return owns_daemon() || is_in_group; }
 };
 

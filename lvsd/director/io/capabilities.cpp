@@ -2,8 +2,6 @@
 #include "lvsd/director/io/capabilities.hpp"
 
 #include <fmt/core.h>
-#include <linux/capability.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <array>
@@ -11,13 +9,14 @@
 
 #include "lvsd/base/log.hpp"
 #include "lvsd/base/messages.hpp"
+#include "lvsd/runtime/capabilities.hpp"
 
 namespace lvs::director {
 namespace {
 
 struct Capability {
     enum class For : std::uint8_t { routers, services };
-    unsigned number;  // below 32
+    unsigned number;
     std::string_view name;
     For user;
     std::string_view purpose;
@@ -36,12 +35,12 @@ constexpr std::array kCapabilities{
 }  // namespace
 
 bool check_capabilities(const model::Config& config) {
-    __user_cap_header_struct header{.version = _LINUX_CAPABILITY_VERSION_3, .pid = 0};
-    std::array<__user_cap_data_struct, 2> sets{};
-    if (::syscall(SYS_capget, &header, sets.data()) != 0) return true;
+    const auto effective = effective_capabilities();
+    if (!effective) return true;
+
     bool can_run = true;
     for (const auto& each : kCapabilities) {
-        if ((sets[0].effective & (1U << each.number)) != 0) continue;
+        if (effective->test(each.number)) continue;
 
         // A normal user is expected to lack them all. If a service needs one, it gets an alert.
         const bool is_fatal = each.user == Capability::For::routers && !config.routers.empty();

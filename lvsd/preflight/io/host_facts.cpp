@@ -2,22 +2,20 @@
 #include "lvsd/preflight/io/host_facts.hpp"
 
 #include <ifaddrs.h>
-#include <linux/capability.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <bit>
 #include <memory>
 #include <sstream>
 
 #include "ipvs/proc.hpp"
 #include "lvsd/firewall/io/nftables.hpp"
+#include "lvsd/runtime/capabilities.hpp"
 #include "lvsd/runtime/interface.hpp"
 #include "lvsd/runtime/route.hpp"
 #include "lvsd/runtime/runtime.hpp"
@@ -92,9 +90,7 @@ bool may_use_ipvs() {
     struct stat own {};
     if (::stat("/proc/self/ns/user", &own) == 0 && own.st_ino != kInitialUserNamespace) return false;
 
-    __user_cap_header_struct header{.version = _LINUX_CAPABILITY_VERSION_3, .pid = 0};
-    std::array<__user_cap_data_struct, 2> sets{};
-    return ::syscall(SYS_capget, &header, sets.data()) == 0 && (sets[0].effective & CAP_TO_MASK(CAP_NET_ADMIN)) != 0;
+    return effective_capabilities().value_or(Capabilities()).test(CAP_NET_ADMIN);
 }
 
 }  // namespace

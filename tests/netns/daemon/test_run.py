@@ -184,6 +184,13 @@ def test_the_same_line_serves_again_after_a_kill(make_cluster, victims):
     assert list(machine.root.glob("run/*/*")) == []
 
 
+def test_the_user_of_an_lvsd_with_capabilities_does_not_get_them(make_cluster):
+    machine = Machine(make_cluster(SITE)["c1"])
+    machine.start(*NOBODY, "--inh-caps=+net_admin", "--ambient-caps=+net_admin", *LOCAL_LINE)
+    wait_for(lambda: machine.run(*NOBODY, "lvsctl", "status", "web").returncode == 0, 30, "it runs")
+    assert "Only root" in machine.run(*NOBODY, "lvsctl", "reload").stderr
+
+
 def test_the_folder_of_another_user_is_refused(laptop):
     (laptop.root / "tmp/lvsd-65534").mkdir()
     done = laptop.run(*LOCAL_LINE)
