@@ -13,8 +13,7 @@ bool has_address(const InterfaceAddresses& all, const IpAddress& address) {
 InterfaceAddresses link_addresses(InterfaceAddresses all, const ClientAddresses& clients) {
     std::erase_if(all, [&clients](const auto& each) { return clients.virtual_only.contains(each.first.address); });
     std::map<Family, std::set<std::string>> reachable;  // the interfaces with an address that is not for clients
-    for (auto& [prefix, interface] : all) {
-        interface = interface.substr(0, interface.find(':'));  // a label such as eth0:1
+    for (const auto& [prefix, interface] : all) {
         if (interface != "lo" && !prefix.address.is_link_local() && !clients.maybe_own.contains(prefix.address))
             reachable[prefix.address.family()].insert(interface);
     }

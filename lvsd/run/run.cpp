@@ -7,12 +7,12 @@
 namespace lvs::run {
 namespace {
 
-// As in routing, the longest prefix wins.
+// As in routing, the longest prefix wins. A server of direct routing has the VIP on `lo`, which reaches no other director.
 std::optional<std::string> interface_towards(const IpAddress& vip, std::span<const LocalAddress> local) {
     std::optional<std::string> found;
     int longest = -1;
     for (const auto& [network, interface] : local) {
-        if (!contains(network, vip) || network.length <= longest) continue;
+        if (interface == "lo" || !contains(network, vip) || network.length <= longest) continue;
         found = interface;
         longest = network.length;
     }

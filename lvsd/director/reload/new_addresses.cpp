@@ -8,12 +8,20 @@ namespace {
 
 // Returns a description of each host that the configuration names.
 std::map<IpAddress, std::string> configured_hosts(const model::Config& config) {
+    std::set<Endpoint> services;
+    for (const auto& service : config.services)
+        for (const auto& address : addresses_of(service))
+            services.insert(address);
+
+    // A server can be another service of this director.
     std::map<IpAddress, std::string> hosts;
+    const auto add_server = [&](const model::RealServer& server, const std::string& description) {
+        if (!services.contains(server.address)) hosts.emplace(server.address.address, description);
+    };
     for (const auto& service : config.services) {
         for (const auto& server : service.servers)
-            hosts.emplace(server.address.address, "a server of " + service.name);
-        if (service.sorry_server)
-            hosts.emplace(service.sorry_server->address.address, "the sorry server of " + service.name);
+            add_server(server, "a server of " + service.name);
+        if (service.sorry_server) add_server(*service.sorry_server, "the sorry server of " + service.name);
     }
 
     for (const auto& router : config.routers) {

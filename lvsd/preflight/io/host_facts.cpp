@@ -122,8 +122,10 @@ std::vector<std::pair<Prefix, std::string>> read_addresses() {
         int length = 0;
         for (const auto byte : bytes_of(each->ifa_netmask))
             length += std::popcount(byte);
+
+        const std::string_view label = each->ifa_name;
         out.emplace_back(Prefix{IpAddress::from_bytes(bytes_of(each->ifa_addr)), static_cast<std::uint8_t>(length)},
-                         each->ifa_name);
+                         label.substr(0, label.find(':')));
     }
     ::freeifaddrs(list);
     return out;

@@ -11,7 +11,7 @@ namespace lvs::preflight {
 // A non-virtual address of the interface. IPv4 is preferred.
 [[nodiscard]] std::optional<IpAddress> own_address(const model::Config& config, const std::string& interface);
 
-// Each address of this machine, and its interface.
+// Returns each address of this machine with its interface. An address with the label eth0:1 is on eth0.
 [[nodiscard]] std::vector<std::pair<Prefix, std::string>> read_addresses();
 
 // Reads what this process and this host offer to full NAT. It loads no module.

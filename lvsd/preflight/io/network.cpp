@@ -92,9 +92,8 @@ Network read_network() {
     if (::access("/proc/net/ip_vs", F_OK) == 0)
         out.module = ::access("/sys/module/ip_vs/version", F_OK) == 0 ? Network::Module::ours : Network::Module::stock;
     std::set<std::string> numbered;
-    for (const auto& [own, label] : read_addresses()) {
+    for (const auto& [own, name] : read_addresses()) {
         if (own.address.is_link_local()) continue;
-        const auto name = label.substr(0, label.find(':'));
         out.addresses[own.address] = name;
         numbered.insert(name);
     }

@@ -184,6 +184,12 @@ def test_the_same_line_serves_again_after_a_kill(make_cluster, victims):
     assert list(machine.root.glob("run/*/*")) == []
 
 
+def test_a_label_is_no_interface_and_lo_reaches_no_client(make_cluster):
+    node = make_cluster(SITE)["d1"]
+    node.run(["ip", "-batch", "-"], input="address add 198.51.100.2/24 dev eth0 label eth0:1\naddress add 198.51.100.10/32 dev lo label lo:0\n")
+    assert 'interface = "eth0"' in node.run(["lvsd", "run", "--vip", "198.51.100.10/24", ":80", "10.0.0.11:80", "--print"]).stdout
+
+
 def test_the_user_of_an_lvsd_with_capabilities_does_not_get_them(make_cluster):
     machine = Machine(make_cluster(SITE)["c1"])
     machine.start(*NOBODY, "--inh-caps=+net_admin", "--ambient-caps=+net_admin", *LOCAL_LINE)

@@ -51,6 +51,15 @@ def test_the_address_of_another_host_needs_force(cluster):
     wait_for(lambda: holds(director.node, taken), 20, "the director has the address")
 
 
+def test_an_address_on_lo_and_a_service_as_a_server_are_no_other_hosts(cluster):
+    cluster["d1"].run(["ip", "address", "add", f"{FREE}/32", "dev", "lo", "label", "lo:0"])
+    director = Member(cluster["d1"], config()).start()
+    services = "".join(f'[virtual_service.s{port}]\naddress = "{FREE}:{port}"\nforward = "proxy"\nservers = ["{server}:81"]\n'
+                       for port, server in ((80, FREE), (81, SILENT_SERVER)))
+    director.config.write_text(config(FREE) + services)
+    director.lvsctl("apply", "--dry-run")
+
+
 @pytest.mark.full
 @pytest.mark.parametrize("holder", FOREIGN)
 def test_a_dry_run_names_the_holder(cluster, holder):

@@ -18,7 +18,7 @@ TEST(LinkAddresses, TheAddressOfAServiceCountsOnlyIfTheDirectorHasNoOther) {
     };
     EXPECT_TRUE(listens(24, "eth0", "eth1"));
     EXPECT_TRUE(listens(32, "eth0", "lo"));
-    EXPECT_FALSE(listens(24, "eth0:1", "eth0"));
+    EXPECT_FALSE(listens(24, "eth0", "eth0"));
     EXPECT_FALSE(listens(32, "dummy0", "eth0"));
 }
 

@@ -27,9 +27,7 @@ model::TrackerResult read_tracked_interface(const model::Tracker& tracker) {
         if (!takes_any) return own == tracker.address;
         return own.family() == tracker.address->family() && (own.family() == Family::ipv4 || own.is_link_local());
     };
-    const auto is_wanted = [&](const auto& each) {
-        return fits(each.first.address) && (each.second == name || each.second.starts_with(name + ':'));
-    };
+    const auto is_wanted = [&](const auto& each) { return fits(each.first.address) && each.second == name; };
     if (!tracker.address || std::ranges::any_of(preflight::read_addresses(), is_wanted)) return {true};
     if (takes_any)
         return {false,
