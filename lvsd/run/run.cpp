@@ -43,7 +43,8 @@ std::string router_table(const Prefix& vip, const std::string& interface, unsign
 }
 
 std::string service_table(const std::string& address, const Request& request) {
-    std::string check = R"(kind = "tcp")";
+    // Development servers, such as Python's, print a traceback for each reset.
+    std::string check = R"(kind = "tcp", close = "fin")";
     if (request.http_check) check = fmt::format(R"(kind = "http", path = {:?})", *request.http_check);
 
     return fmt::format(

@@ -98,19 +98,31 @@ bool check_port(const model::VirtualService& service) {
 }
 
 // Returns false, after a message, if the run would serve nobody or harm another host.
-bool check_host(const Request& request, const model::Config& config, const director::Options& options) {
-    // After a run was killed, its warden holds the port and the VIP for this one.
-    if (call_warden(options.socket_path, std::chrono::seconds(1))) return true;
-
+bool check_host(const Request& request, const model::Config& config) {
     if (!request.vip) return check_port(config.services.front());
     if (!director::check_capabilities(config)) return false;
 
     // If the warden was killed, too, the VIP is still on this machine.
     if (const auto cleared = vrrp::clear_leftovers(); !cleared) {
-        complain(to_string(cleared.error()));
+        complain(to_string(cleared.error()) + "; only one lvsd on a machine can have VIPs");
         return false;
     }
     return request.force || (check_vrid(config.routers.front()) && check_vip(config));
+}
+
+// A run with the default socket has its files here, so that the next run finds them after a kill.
+std::string fixed_folder() {
+    return runtime_folder() + "/run";
+}
+
+// The warden that waits at the socket of a run. It holds the ports and the VIPs of an lvsd that has ended.
+enum class WaitingWarden : std::uint8_t { none, of_same_run, of_other_lvsd };
+
+WaitingWarden find_warden(const std::string& text, const director::Options& options) {
+    if (!call_warden(options.socket_path, std::chrono::seconds(1))) return WaitingWarden::none;
+
+    const bool is_same = options.socket_path == default_socket() && read_file(fixed_folder() + "/lvsd.toml") == text;
+    return is_same ? WaitingWarden::of_same_run : WaitingWarden::of_other_lvsd;
 }
 
 // The folders of one run. Only the parent removes them, because a child that restarts needs its state.
@@ -125,17 +137,19 @@ public:
     }
 
     // Writes the configuration, and enters the paths into `options`.
-    Result<void> create(const std::string& text, director::Options& options) {
+    Result<void> create(const std::string& text, WaitingWarden warden, director::Options& options) {
         has_made_runtime_folder_ = ::access(runtime_folder().c_str(), F_OK) != 0;
         if (auto made = make_runtime_folder(); !made) return made;
 
+        // Whoever starts with the socket of a warden takes its addresses over, and removes those that it does not need.
+        const bool is_socket_awaited = warden == WaitingWarden::of_other_lvsd;
         const bool wants_default_socket = options.socket_path == default_socket();
-        const bool is_first = wants_default_socket && reserve_default_socket();
+        const bool is_first = wants_default_socket && !is_socket_awaited && reserve_default_socket();
         if (auto made = is_first ? make_fixed_folder() : make_unique_folder(); !made) return made;
 
         options.config_path = folder_ + "/lvsd.toml";
         options.state_dir = folder_ + "/state";
-        if (wants_default_socket && !is_first) options.socket_path = folder_ + "/lvsd.sock";
+        if (is_socket_awaited || (wants_default_socket && !is_first)) options.socket_path = folder_ + "/lvsd.sock";
         return write_file_atomically(options.config_path, text);
     }
 
@@ -150,7 +164,7 @@ private:
 
     // A run that was killed has left its state here. That state says which entries of IPVS are ours.
     Result<void> make_fixed_folder() {
-        folder_ = runtime_folder() + "/run";
+        folder_ = fixed_folder();
         if (::mkdir(folder_.c_str(), 0700) != 0 && errno != EEXIST) return fail_errno(errno, "create " + folder_);
         return {};
     }
@@ -200,14 +214,15 @@ int serve(const Request& request, director::Options options, const Daemon& daemo
     if (!generated) return kWrongRequest;
 
     const auto& config = *generated->loaded.config;
-    if (!check_host(request, config, options)) return kFailed;
+    const auto warden = find_warden(generated->text, options);
+    if (warden != WaitingWarden::of_same_run && !check_host(request, config)) return kFailed;
 
     // Ctrl-C also ends the reader of a pipe, and lvsd must still remove its addresses.
     (void)std::signal(SIGPIPE, SIG_IGN);
     print_warnings(generated->loaded, options);
 
     Workspace workspace;
-    if (const auto created = workspace.create(generated->text, options); !created) {
+    if (const auto created = workspace.create(generated->text, warden, options); !created) {
         complain(to_string(created.error()));
         return kFailed;
     }

@@ -184,6 +184,24 @@ def test_the_same_line_serves_again_after_a_kill(make_cluster, victims):
     assert list(machine.root.glob("run/*/*")) == []
 
 
+@pytest.mark.parametrize("first_words", [["-c", "/tmp/lvsd.toml", "--state-dir", "/tmp/state"], None], ids=["service", "other_line"])
+def test_a_run_leaves_the_warden_of_another_lvsd_alone(make_cluster, first_words):
+    cluster = make_cluster(SITE)
+    server = f"{cluster['s1'].address()}:8000"
+    cluster["s1"].serve("web", server)
+    machine = Machine(cluster["d1"])
+    line = ["run", "--vip", f"{SITE.vip}/24", ":80", server]
+    (machine.root / "tmp/lvsd.toml").write_text(machine.run("lvsd", *line, "--print").stdout)
+    first = machine.start("lvsd", *(first_words or line))
+    wait_for(lambda: is_served(cluster["c1"], SITE.vip), 30, "it serves")
+
+    pids = subprocess.check_output(["pgrep", "--session", str(first.pid), "--exact", "lvsd(-init)?"]).split()
+    kill_together([int(pid) for pid in pids])
+    other = machine.start("lvsd", "run", ":8080", server, name="other")
+    wait_for(lambda: is_served(machine.node), 30, "the other run serves")
+    assert "lvsctl --socket" in other.output(), "the default socket and its warden belong to the first"
+
+
 def test_a_label_is_no_interface_and_lo_reaches_no_client(make_cluster):
     node = make_cluster(SITE)["d1"]
     node.run(["ip", "-batch", "-"], input="address add 198.51.100.2/24 dev eth0 label eth0:1\naddress add 198.51.100.10/32 dev lo label lo:0\n")
