@@ -336,11 +336,10 @@ Result<PlanPtr> make_http(const Params& params) {
 
 const Kind kHttp{
     {.kind = "http",
-     .doc =
-         "Sends a request by HTTP/1.1 or HTTP/2. The server must answer with an accepted status and, with `body` or "
-         "`body_regex`, with the expected text. The check does not follow redirects. It reads at most 16 KiB of "
-         "header and 64 KiB of body. It ends the connection with a reset as soon as it has its result. If the server "
-         "logs that as an error because it is still sending the body, set `method = \"HEAD\"`.",
+     .doc = "Sends a request by HTTP/1.1 or HTTP/2. The server must answer with an accepted status and, with `body` or "
+            "`body_regex`, with the expected text. The check does not follow redirects. It reads at most 16 KiB of "
+            "header and 64 KiB of body. Once it has its result, it discards up to 1 MiB of the rest, and closes the "
+            "connection in order. For a larger page, set `method = \"HEAD\"`.",
      .keys = kHttpKeys,
      .validate = validate_by<make_http>,
      .speaks = speaks_tcp},
