@@ -161,7 +161,9 @@ def test_an_apply_that_is_not_confirmed_ends_also_after_a_restart_and_without_th
     assert "no configuration waits" in first.refusal("confirm")
     first.config.write_text(config(2))
     assert "lvsd goes back in 1h, unless" in first.lvsctl("apply", "--confirm", "1h").stdout
-    assert [each.partition(":")[0] for each in second.alerts()] == ["config-unconfirmed"]
+
+    # d1 may have reported its edited file before the apply, and d2 shows that until the next report.
+    wait_for(lambda: [each.partition(":")[0] for each in second.alerts()] == ["config-unconfirmed"], 10, "only this alert")
     second.lvsctl("confirm")
     assert_calm(first, second)
     first.config.write_text(config(3))

@@ -19,7 +19,8 @@ from labkit.waiting import wait_for
 
 
 @pytest.fixture
-def cluster(make_cluster):
+def cluster(shared, make_cluster):
+    """In this order the scripts have ended before their folder is removed."""
     return make_cluster(DIRECTORS)
 
 
@@ -125,7 +126,7 @@ def test_why_a_script_fails_is_told(cluster, shared):
     """With a weight the router goes on, and says nothing of it."""
     d1 = cluster["d1"]
     say(shared, 0)
-    body = "echo no license for $(cat verdict) >&2; exit $(cat verdict)"
+    body = "read status <verdict; echo no license for $status >&2; exit $status"
     director = Director(d1, config(150, extra='track = ["ready weight -20"]', more=script(shared, body=body))).start()
     wait_for(lambda: holds(d1), 20, "master")
     assert "tracker-state" not in director.log()
