@@ -49,7 +49,7 @@ void FailedClients::read_service(Time now, const ipvs::ServiceKey& key, const ip
             entry.answered = {last.counters.connections, last.counters.in_packets};
         if (counters.out_packets != 0 && counters.out_packets != last.counters.out_packets)
             entry.answered = {counters.connections, counters.in_packets};
-        const auto connections = counters.connections - std::min(counters.connections, entry.answered.connections);
+        const auto connections = growth(entry.answered.connections, counters.connections);
         const auto packets = counters.in_packets - entry.answered.in_packets;
         // A server that has answered before may be about to answer, unless a client has repeated its SYN.
         const bool is_sure = counters.out_packets == 0 || packets > connections;
