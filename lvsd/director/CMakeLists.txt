@@ -14,7 +14,7 @@ lvs_library(lvs_director director.cpp full_nat.cpp handoff.cpp handoff_writer.cp
     health/tracker_checks.cpp
     loop/loop.cpp
     proxy/hung_servers.cpp proxy/outliers.cpp proxy/proxied_services.cpp proxy/proxy_writer.cpp
-    reload/dry_run_policy.cpp reload/new_addresses.cpp
+    reload/dry_run_policy.cpp reload/new_addresses.cpp reload/new_ports.cpp
     reload/new_trackers.cpp reload/planner.cpp reload/reloader.cpp reload/rollouts.cpp
     table/closing.cpp table/table_writer.cpp
     tls/acme_orders.cpp tls/acme_pauses.cpp
@@ -25,7 +25,7 @@ target_link_libraries(lvs_director PUBLIC lvs_acme lvs_config lvs_engine lvs_sta
     lvs_cluster lvs_vrrp lvs_runner lvs_resolver lvs_announce lvs_preflight lvs_warden lvs_witness
     lvs_firewall PRIVATE lvs_protobuf Boost::json)
 lvs_library(lvs_director_io io/change_backlog.cpp io/checker_status.cpp io/config_loader.cpp io/path_faults.cpp io/main_loop.cpp
-    io/address_probe.cpp
+    io/address_probe.cpp io/port_probe.cpp
     io/address_io.cpp io/file_io.cpp io/handoff_io.cpp io/ipvs_io.cpp io/link_io.cpp io/operator_io.cpp io/proxy_io.cpp
     io/capabilities.cpp io/run.cpp io/status_publisher.cpp io/watchdog.cpp io/drivers/conflict_detector.cpp
     tls/io/acme_client.cpp io/drivers/certificates.cpp io/drivers/checks.cpp io/drivers/checks_via_service.cpp

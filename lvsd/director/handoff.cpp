@@ -274,6 +274,15 @@ json::object record_of(const model::HostKey& key, const model::HostRecord& recor
 
 }  // namespace
 
+void Handoff::forget_commands() {
+    overrides.clear();
+    orders.clear();
+    passed_over.clear();
+    held.clear();
+    has_left = false;
+    is_forced = false;
+}
+
 // The operator's commands come first: a file that is cut short then loses them last.
 std::string print_handoff(const Handoff& handoff, const Machine& machine) {
     std::string out;

@@ -60,6 +60,9 @@ struct Handoff {
     bool filters_clients = false;  // nftables may have the table for `allow` and `deny`
     model::HostAddresses hosts;    // the addresses of host names; they count only in the warden's copy
     std::set<Endpoint> proxied;    // FullNat::proxied; it counts only in the warden's copy, so a stop ends it
+
+    // Undoes all of the operator's commands. The record of the changes to this machine stays.
+    void forget_commands();
     friend bool operator==(const Handoff&, const Handoff&) = default;
 };
 

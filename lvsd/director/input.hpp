@@ -17,6 +17,7 @@
 #include "lvsd/director/handoff.hpp"
 #include "lvsd/director/proxy/proxied_services.hpp"
 #include "lvsd/director/reload/new_addresses.hpp"
+#include "lvsd/director/reload/new_ports.hpp"
 #include "lvsd/director/tls/certificates.hpp"
 #include "lvsd/director/tls/tls.hpp"
 #include "lvsd/model/grants.hpp"
@@ -59,9 +60,10 @@ struct ConfigLoaded {  // answers ReadConfig
     bool is_same = false;  // the sources are those in force, so they were not parsed and `loaded` is empty
     Files files{};
     std::set<std::string> interfaces{};  // on this machine; empty: not known
-    std::set<Endpoint> occupied{};       // addresses of services with routes on which a program listens, perhaps lvsd
-    bool has_ipvs = true;                // its module is loaded
-    cluster::DiskChange disk{};          // only with ReadConfig::known
+    std::set<IpAddress> local{};         // the addresses of these interfaces; empty: not known
+    PortProbe port_probe{};
+    bool has_ipvs = true;        // its module is loaded
+    cluster::DiskChange disk{};  // only with ReadConfig::known
     std::vector<preflight::PathFault> path_faults{};
     AddressProbe address_probe{};  // only with ReadConfig::running_addresses
 };

@@ -12,9 +12,9 @@
 #include "lvsd/director/io/address_probe.hpp"
 #include "lvsd/director/io/drivers/certificates.hpp"
 #include "lvsd/director/io/path_faults.hpp"
+#include "lvsd/director/io/port_probe.hpp"
 #include "lvsd/director/io/run.hpp"
 #include "lvsd/preflight/io/host_facts.hpp"
-#include "lvsd/proxy/io/manager.hpp"
 #include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::director {
@@ -38,6 +38,8 @@ ConfigLoaded with_fresh_files(ConfigLoaded out, const Places& places) {
     out.files.key = read_key(out.files.cluster, places.state_dir);
     CertificateReader::reload(out.files.certificates, wall_clock_ns());
     out.interfaces = preflight::interface_names();
+    for (const auto& [prefix, interface] : preflight::read_addresses())
+        out.local.insert(prefix.address);
     return out;
 }
 
@@ -109,10 +111,7 @@ ConfigLoaded read_all(const ReadConfig& request, const Places& places, const Fil
     if (!request.draft.empty()) out.files.changed_ns = wall_clock_ns();
     for (const auto& file : request.draft)
         if (file.is_restricted) out.files.restricted.push_back(hash_of(file.text));
-    for (const auto& service : out.loaded.config->services)
-        if (service.runs_on(model::Planes::proxy) || is_ipvs_optional(service.plane))
-            std::ranges::copy_if(addresses_of(service), std::inserter(out.occupied, out.occupied.end()),
-                                 proxy::is_occupied);
+    out.port_probe = probe_ports(*out.loaded.config);
     out.has_ipvs = ::access("/proc/net/ip_vs", F_OK) == 0;
     return out;
 }

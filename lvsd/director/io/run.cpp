@@ -199,6 +199,11 @@ PreflightReport run_preflight(const config::Loaded& loaded, const Options& optio
     return out;
 }
 
+model::Config choose_planes(const model::Config& config) {
+    load_optional_ipvs(config);
+    return with_planes_of_host(config, preflight::read_network().module);
+}
+
 int run(const Options& options, config::Loaded loaded) {
     if (!check_capabilities(*loaded.config)) return 1;
     load_optional_ipvs(*loaded.config);

@@ -46,6 +46,9 @@ struct PreflightReport {
 };
 [[nodiscard]] PreflightReport run_preflight(const config::Loaded& loaded, const Options& options);
 
+// Returns `config` with the data planes that its services get on this host. Like run(), it loads IPVS if a service can use it.
+[[nodiscard]] model::Config choose_planes(const model::Config& config);
+
 // Runs until SIGTERM, SIGINT or SIGUSR2. Returns the exit status of the process.
 [[nodiscard]] int run(const Options& options, config::Loaded loaded);  // `loaded` must have a configuration
 

@@ -3,6 +3,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 namespace lvs::director {
 namespace {
 
@@ -36,6 +38,18 @@ std::map<IpAddress, std::string> configured_hosts(const model::Config& config) {
     return hosts;
 }
 
+// An announced address and a firewall mark need no interface, so they count as reachable.
+bool is_reachable(const model::VirtualService& service, const std::set<IpAddress>& vips,
+                  const std::set<IpAddress>& local) {
+    const auto is_assigned = [&](const Endpoint& endpoint) {
+        const auto& address = endpoint.address;
+        return address.is_unspecified() || address.is_loopback() || vips.contains(address) || local.contains(address);
+    };
+    const auto addresses = addresses_of(service);
+    return service.announce != model::Announce::never || addresses.empty() ||
+           std::ranges::any_of(addresses, is_assigned);
+}
+
 }  // namespace
 
 std::set<IpAddress> router_addresses(const std::vector<model::VirtualRouter>& routers) {
@@ -66,6 +80,28 @@ std::vector<std::string> foreign_addresses(const model::Config& running, const m
         if (holders.contains(address) && !probe.advertised.contains(address))
             sentences.push_back(
                 fmt::format("the new virtual address {} belongs to {}", to_string(address), holders.at(address)));
+    return sentences;
+}
+
+std::vector<std::string> unreachable_services(const model::Config& running, const model::Config& next,
+                                              const std::set<IpAddress>& local) {
+    if (local.empty()) return {};
+
+    const auto former_vips = router_addresses(running.routers);
+    std::map<std::string, const model::VirtualService*> reached;
+    for (const auto& service : running.services)
+        if (is_reachable(service, former_vips, local)) reached.emplace(service.name, &service);
+
+    const auto vips = router_addresses(next.routers);
+    std::vector<std::string> sentences;
+    for (const auto& service : next.services) {
+        if (!reached.contains(service.name) || is_reachable(service, vips, local)) continue;
+
+        const auto addresses = addresses_of(service);
+        if (addresses != addresses_of(*reached.at(service.name)))
+            sentences.push_back(fmt::format("no virtual router and no interface has {}, so no client would reach {}",
+                                            to_string(addresses.front().address), service.name));
+    }
     return sentences;
 }
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The guard against a new virtual address that belongs to another host. A master that took it would cut that host off,
-// and a backup would remove it from its own interface. Pure; io/address_probe.hpp asks the network.
+// The guards against a mistyped address. If a new virtual address belongs to another host, a master that took it would cut
+// that host off, and a backup would remove it from its own interface. If a service moves to an address that no director has,
+// it loses its clients. Pure; io/address_probe.hpp asks the network.
 #pragma once
 
 #include <map>
@@ -30,5 +31,12 @@ struct AddressProbe {
 [[nodiscard]] std::vector<std::string> foreign_addresses(const model::Config& running, const model::Config& next,
                                                          const std::map<IpAddress, std::string>& directors,
                                                          const AddressProbe& probe);
+
+// Returns a sentence for each service that clients reach now, and that `next` moves to addresses of no virtual router and no
+// interface. A new service does not count, because it has no clients to lose.
+//
+// `local`: the addresses of this machine's interfaces. If it is empty, nothing is known, and the result is empty.
+[[nodiscard]] std::vector<std::string> unreachable_services(const model::Config& running, const model::Config& next,
+                                                            const std::set<IpAddress>& local);
 
 }  // namespace lvs::director

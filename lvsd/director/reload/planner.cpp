@@ -7,7 +7,6 @@
 
 #include "checkers/checkers.hpp"
 #include "lvsd/director/reload/dry_run_policy.hpp"
-#include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::director {
 namespace {
@@ -120,6 +119,13 @@ bool Planner::has_addresses(Time now, Reload& reload) const {
     return std::ranges::none_of(reload.answers, is_new);
 }
 
+std::vector<std::string> Planner::port_faults(const Reload& reload, const model::Config& next) const {
+    std::set<Endpoint> own;
+    for (const auto& service : desired_.proxy.value)
+        if (!service.is_leaving) own.insert(service.addresses.begin(), service.addresses.end());
+    return unusable_ports(next, own, reload.candidate->port_probe);
+}
+
 // Why the self-check would fail with the new configuration. Empty: it would pass, or it fails already.
 std::string Planner::self_check_error_after(Time now, const Reload& reload, const model::Config& next,
                                             const Observed& observed, bool guesses) const {
@@ -127,15 +133,8 @@ std::string Planner::self_check_error_after(Time now, const Reload& reload, cons
     SelfCheck::Inputs inputs{observed.ipvs_error, true, host_.facts().forwards4, host_.facts().forwards6};
     if (guesses && !config_.resolution().needs_ipvs && !reload.candidate->has_ipvs)
         inputs.ipvs_error = "its module may be missing";
-    std::set<Endpoint> occupied;
-    for (const auto& service : next.services)
-        for (const auto& address : addresses_of(service))
-            if (service.runs_on(model::Planes::proxy) && reload.candidate->occupied.contains(address))
-                occupied.insert(address);
-    for (const auto& service : desired_.proxy.value)
-        for (const auto& own : service.addresses)
-            std::erase_if(occupied, [&own](const Endpoint& each) { return model::overlap(each, own); });
-    if (!occupied.empty()) inputs.proxy_error = "another program listens on " + to_string(*occupied.begin());
+    if (const auto ports = port_faults(reload, next); !ports.empty()) inputs.proxy_error = ports.front();
+
     SelfCheck check;
     check.configure(next, host_.facts().full_nat.is_stock());
     (void)check.update(now, inputs);
@@ -180,6 +179,10 @@ void Planner::make_plan(Time now, Reload& reload, const Observed& observed, std:
     const auto resolved = config_.preview(now, reload.next(config_), addresses);
     const auto& next = resolved ? *resolved : reload.next(config_);
     add_address_faults(facts.faults, next, reload.candidate->address_probe, observed);
+    for (auto& sentence : unreachable_services(engine_.config(), next, reload.candidate->local))
+        facts.faults.push_back({std::move(sentence)});
+    for (auto& sentence : port_faults(reload, next))
+        facts.faults.push_back({std::move(sentence)});
     facts.self_check_error = self_check_error_after(now, reload, next, observed, true);
     reload.self_check_error =
         facts.self_check_error.empty() ? "" : self_check_error_after(now, reload, next, observed, false);

@@ -27,6 +27,7 @@ public:
 private:
     [[nodiscard]] bool has_addresses(Time now, Reload& reload) const;
     [[nodiscard]] CertificateFiles certificates_after(const Reload& reload) const;
+    [[nodiscard]] std::vector<std::string> port_faults(const Reload& reload, const model::Config& next) const;
     [[nodiscard]] std::string self_check_error_after(Time now, const Reload& reload, const model::Config& next,
                                                      const Observed& observed, bool guesses) const;
     void add_address_faults(std::vector<engine::PlanFault>& faults, const model::Config& next,

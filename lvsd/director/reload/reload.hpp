@@ -8,7 +8,7 @@
 //
 // Files: reloader.cpp (the queue and the stages), planner.cpp (`resolving` and `trying`), rollouts.cpp (the other directors),
 // new_trackers.cpp (the trackers to try), dry_run_policy.cpp (the trials that a dry run leaves out),
-// new_addresses.cpp (virtual addresses that other hosts have).
+// new_addresses.cpp (addresses that other hosts have, or nobody), new_ports.cpp (ports that lvsd-proxy cannot have).
 #pragma once
 
 #include <map>

@@ -98,6 +98,13 @@ bool needs_port(const model::VirtualService& service, const Endpoint& address) {
 
 }  // namespace
 
+std::set<Endpoint> read_listeners() {
+    std::set<Endpoint> addresses;
+    for (const auto& [name, address] : read_listening_sockets())
+        addresses.insert(address);
+    return addresses;
+}
+
 std::vector<config::Diagnostic> port_warnings(const model::Config& config, const std::string& path) {
     if (!config.uses(model::Planes::proxy)) return {};
     const auto sockets = read_listening_sockets();

@@ -75,9 +75,10 @@ void send_command(Supervisor& worker, const wire::Bytes& command, std::vector<Fd
 
 }  // namespace
 
-bool is_occupied(const Endpoint& endpoint) {
+Result<void> try_bind(const Endpoint& endpoint) {
     const auto fd = bind_to(endpoint);
-    return !fd && fd.error().code == std::errc::address_in_use;
+    if (!fd) return std::unexpected(fd.error());
+    return {};
 }
 
 ProxyManager::ProxyManager(asio::io_context& io, Options options, Callbacks callbacks)

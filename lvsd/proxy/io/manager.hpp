@@ -39,8 +39,9 @@
 
 namespace lvs::proxy {
 
-// Whether a program, perhaps this one, listens on this TCP address. Any thread may ask.
-[[nodiscard]] bool is_occupied(const Endpoint& endpoint);
+// Binds a socket as for a service, and closes it again. It fails if a program, perhaps this one, listens on the TCP address,
+// or if the port needs a privilege. Any thread may call it.
+[[nodiscard]] Result<void> try_bind(const Endpoint& endpoint);
 
 class ProxyManager {
 public:

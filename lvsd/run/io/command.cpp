@@ -14,11 +14,12 @@
 
 #include "lvsd/director/io/address_probe.hpp"
 #include "lvsd/director/io/capabilities.hpp"
+#include "lvsd/director/io/drivers/state_file.hpp"
+#include "lvsd/director/io/port_probe.hpp"
 #include "lvsd/preflight/io/host_facts.hpp"
 #include "lvsd/runtime/init.hpp"
+#include "lvsd/runtime/route.hpp"
 #include "lvsd/runtime/runtime.hpp"
-#include "lvsd/runtime/socket_address.hpp"
-#include "lvsd/runtime/socket_options.hpp"
 #include "lvsd/runtime/user_folders.hpp"
 #include "lvsd/runtime/warden_link.hpp"
 #include "vrrp/io/io.hpp"
@@ -75,31 +76,28 @@ bool check_vrid(const model::VirtualRouter& router) {
     return false;
 }
 
-// The daemon would wait for the port with an alert, because it may have other services. A run has only this one.
-bool check_port(const model::VirtualService& service) {
-    if (!service.runs_on(model::Planes::proxy)) return true;
+// The daemon would wait for the address or the port with an alert, because it may have other services. A run has only this one.
+bool check_service(const model::Config& config) {
+    const auto vips = director::router_addresses(config.routers);
+    for (const auto& [address, port] : addresses_of(config.services.front())) {
+        if (address.is_unspecified() || vips.contains(address) || is_local_address(address)) continue;
 
-    const auto endpoint = addresses_of(service).front();
-    const auto address = socket_address(endpoint);
-    const Fd trial(::socket(address.get()->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
-    (void)set_option(trial.get(), SOL_SOCKET, SO_REUSEADDR, 1);
-    if (::bind(trial.get(), address.get(), address.size) == 0) return true;
-
-    switch (errno) {
-        case EADDRINUSE:
-            complain(fmt::format("port {} is in use; `ss -ltp` names the program", endpoint.port));
-            return false;
-        case EACCES:
-            complain(fmt::format("port {} needs root; try a port such as 8080", endpoint.port));
-            return false;
-        default:
-            return true;  // a VIP is not on this machine yet
+        complain(
+            fmt::format("{} is neither an address of this machine nor the VIP; write :{}", to_string(address), port));
+        return false;
     }
+
+    const auto here = director::choose_planes(config);
+    const auto faults = director::unusable_ports(here, {}, director::probe_ports(here));
+    if (faults.empty()) return true;
+
+    complain(faults.front() + "; choose another port");
+    return false;
 }
 
 // Returns false, after a message, if the run would serve nobody or harm another host.
 bool check_host(const Request& request, const model::Config& config) {
-    if (!request.vip) return check_port(config.services.front());
+    if (!request.vip) return check_service(config);
     if (!director::check_capabilities(config)) return false;
 
     // If the warden was killed, too, the VIP is still on this machine.
@@ -107,6 +105,8 @@ bool check_host(const Request& request, const model::Config& config) {
         complain(to_string(cleared.error()) + "; only one lvsd on a machine can have VIPs");
         return false;
     }
+
+    if (!check_service(config)) return false;
     return request.force || (check_vrid(config.routers.front()) && check_vip(config));
 }
 
@@ -150,6 +150,11 @@ public:
         options.config_path = folder_ + "/lvsd.toml";
         options.state_dir = folder_ + "/state";
         if (is_socket_awaited || (wants_default_socket && !is_first)) options.socket_path = folder_ + "/lvsd.sock";
+
+        // A run that was killed has left its state here. Its entries in IPVS are ours now, but its drains are not.
+        if (warden != WaitingWarden::of_same_run) {
+            if (auto cleared = director::forget_commands(options.state_dir); !cleared) return cleared;
+        }
         return write_file_atomically(options.config_path, text);
     }
 
@@ -162,7 +167,6 @@ private:
         return ::flock(lock_.get(), LOCK_EX | LOCK_NB) == 0;
     }
 
-    // A run that was killed has left its state here. That state says which entries of IPVS are ours.
     Result<void> make_fixed_folder() {
         folder_ = fixed_folder();
         if (::mkdir(folder_.c_str(), 0700) != 0 && errno != EEXIST) return fail_errno(errno, "create " + folder_);

@@ -68,7 +68,7 @@ def test_an_apply_shows_what_only_another_director_knows(rig):
     first, second = rig.members()
     rig.listen("d1", 81)
     second.config.write_text(config(more=f'[virtual_service.more]\naddress = "{VIP}:81"\nforward = "proxy"\nservers = ["{S1}"]\n'))
-    assert f"d1 could not balance traffic afterwards: another program listens on {VIP}:81" in second.refusal("apply")
+    assert f"d1 refuses: another program listens on {VIP}:81" in second.refusal("apply")
     assert holds(first.node, VIP) and len(first.status()["services"]) == 1
     assert re.search(r"\nd1: Clients may notice: this director gives way", second.lvsctl("apply", "--force").stdout)
 

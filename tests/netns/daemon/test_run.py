@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """`lvsd run`, and lvsd for a normal user. No test passes a socket or a folder, because the defaults are their subject."""
 
+import itertools
 import json
 import os
 import pty
@@ -8,6 +9,7 @@ import re
 import select
 import shutil
 import signal
+import socket
 import subprocess
 from contextlib import suppress
 from pathlib import Path
@@ -24,6 +26,7 @@ README = (ROOT / "README.md").read_text()
 LOCAL_LINE = re.search(r"(?m)^lvsd run :.*", README)[0].split()
 NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 SITE = topology.dr(directors=2, servers=1, clients=1)
+UNUSABLE_PORTS = [(":8001", "another program listens"), ("127.0.0.1:8001", "another program listens"), (":80", "only root may listen")]
 
 
 class Machine:
@@ -61,6 +64,10 @@ def press_ctrl_c(process) -> int:
     os.killpg(process.pid, signal.SIGINT)
     wait_for(lambda: not process.alive(), 30, "lvsd ends")
     return process.stop()
+
+
+def processes_of(run, names: str) -> list[int]:
+    return [int(pid) for pid in subprocess.check_output(["pgrep", "--session", str(run.pid), "--exact", names]).split()]
 
 
 def kill_together(pids: list[int]) -> None:
@@ -141,10 +148,85 @@ def test_a_normal_user_runs_the_printed_file(laptop):
     assert (laptop.root / "tmp/lvsd-65534").stat().st_mode & 0o077 == 0
 
 
-@pytest.mark.parametrize("port, advice", [(":8001", "is in use"), (":80", "needs root")])
+@pytest.mark.parametrize("port, advice", [*UNUSABLE_PORTS, ("203.0.113.77:8080", "neither an address of this machine")])
 def test_a_port_that_it_cannot_have_ends_the_run(laptop, port, advice):
-    done = laptop.run("lvsd", "run", port, "localhost:8002")
+    done = laptop.run("timeout", "20", "lvsd", "run", port, "localhost:8002")
     assert done.returncode == 1 and advice in done.stderr
+
+
+def test_a_busy_port_of_the_vip_ends_the_run(make_cluster):
+    cluster = make_cluster(SITE)
+    cluster["d1"].serve("other", "0.0.0.0:80")
+    line = ["lvsd", "run", "--vip", f"{SITE.vip}/24", ":80", cluster["s1"].address()]
+
+    # Only lvsd-proxy needs the port, and only it can reach a server of the other IP version.
+    done = Machine(cluster["d1"]).run("timeout", "20", *line, f"[{cluster['s1'].address(6)}]:80")
+    assert done.returncode == 1 and "another program listens" in done.stderr
+
+
+def service_text(address, plane="", name="web") -> str:
+    return f'[virtual_service.{name}]\naddress = "{address}"\nservers = ["127.0.0.1:8002"]\n{plane}\n'
+
+
+def test_no_change_moves_a_service_to_an_address_that_it_cannot_have(laptop):
+    file = laptop.root / "tmp/lvsd.toml"
+    laptop.node.serve("second", "127.0.0.1:8002")
+    neighbor = laptop.node.serve("neighbor", "127.0.0.2:8080")
+    file.write_text(service_text("127.0.0.1:8080"))
+    laptop.start("lvsd", "-c", "/tmp/lvsd.toml")
+    wait_for(lambda: is_served(laptop.node), 30, "it serves")
+
+    mistakes = [*UNUSABLE_PORTS, (":8080", "another program listens"), ("203.0.113.77:8080", "no client would reach web")]
+    planes = ["", 'routes = [{ host = "example.org", respond = 404 }]']
+    for (address, advice), plane, command in itertools.product(mistakes, planes, ["apply", "reload"]):
+        file.write_text(service_text(address, plane))
+        done = laptop.run("lvsctl", command)
+        assert done.returncode != 0 and advice in done.stderr, (address, plane, command)
+        assert is_served(laptop.node)
+
+    neighbor.stop()
+    file.write_text(service_text(":8080"))
+    assert laptop.run("lvsctl", "apply").returncode == 0, "its own socket is not in the way"
+    wait_for(lambda: is_served(laptop.node, "127.0.0.2:8080"), 30, "it serves all addresses")
+
+
+def test_the_port_of_a_removed_service_can_belong_to_another_program(laptop):
+    file = laptop.root / "tmp/lvsd.toml"
+    laptop.node.serve("second", "127.0.0.1:8002")
+    file.write_text(service_text(":8080") + service_text("127.0.0.1:8085", name="old"))
+    laptop.start("lvsd", "-c", "/tmp/lvsd.toml")
+    wait_for(lambda: is_served(laptop.node) and is_served(laptop.node, "127.0.0.1:8085"), 30, "both serve")
+
+    # The open connection keeps the removed service in lvsd-proxy.
+    with laptop.node.in_namespace(lambda: socket.create_connection(("127.0.0.1", 8085))):
+        file.write_text(service_text(":8080"))
+        assert laptop.run("lvsctl", "apply").returncode == 0
+        wait_for(lambda: ":8085" not in laptop.run("ss", "-ltn").stdout, 30, "the port is free")
+        laptop.node.serve("other", "127.0.0.1:8085")
+
+        file.write_text(service_text("127.0.0.1:8085"))
+        assert "another program listens" in laptop.run("lvsctl", "apply").stderr
+
+
+def test_the_drain_of_a_killed_run_does_not_reach_the_next(laptop):
+    first = laptop.start(*LOCAL_LINE)
+    wait_for(lambda: is_served(laptop.node), 30, "it serves")
+    assert laptop.run("lvsctl", "drain", "--force", "localhost:8001").returncode == 0
+
+    kill_together(processes_of(first, "lvsd.*"))
+    laptop.start("lvsd", "run", ":8081", "localhost:8001", name="second")
+    wait_for(lambda: is_served(laptop.node, "localhost:8081"), 30, "the next run serves")
+
+
+def test_its_checks_do_not_reset_their_connections(laptop):
+    """Development servers print a traceback for each reset."""
+    with laptop.node.in_namespace(lambda: socket.create_server(("127.0.0.1", 8002))) as listener:
+        listener.settimeout(30)
+        laptop.start(*LOCAL_LINE)
+        check, _ = listener.accept()
+        with check:
+            check.settimeout(30)
+            assert check.recv(1) == b""
 
 
 def test_the_address_of_another_host_is_no_vip(make_cluster):
@@ -175,8 +257,7 @@ def test_the_same_line_serves_again_after_a_kill(make_cluster, victims):
     first = machine.start(*line)
     wait_for(lambda: is_served(cluster["c1"], SITE.vip), 30, "it serves")
 
-    pids = subprocess.check_output(["pgrep", "--session", str(first.pid), "--exact", victims]).split()
-    kill_together([int(pid) for pid in pids])
+    kill_together(processes_of(first, victims))
     second = machine.start(*line, name="second")
     wait_for(lambda: "started" in second.output() and is_served(cluster["c1"], SITE.vip), 30, "it serves again")
 
@@ -195,8 +276,7 @@ def test_a_run_leaves_the_warden_of_another_lvsd_alone(make_cluster, first_words
     first = machine.start("lvsd", *(first_words or line))
     wait_for(lambda: is_served(cluster["c1"], SITE.vip), 30, "it serves")
 
-    pids = subprocess.check_output(["pgrep", "--session", str(first.pid), "--exact", "lvsd(-init)?"]).split()
-    kill_together([int(pid) for pid in pids])
+    kill_together(processes_of(first, "lvsd(-init)?"))
     other = machine.start("lvsd", "run", ":8080", server, name="other")
     wait_for(lambda: is_served(machine.node), 30, "the other run serves")
     assert "lvsctl --socket" in other.output(), "the default socket and its warden belong to the first"

@@ -142,7 +142,8 @@ def test_a_director_whose_port_is_taken_is_master_only_while_it_is_alone(cluster
     wait_for(lambda: instance(first)["effective_priority"] == 150, 10, "the port is free")
     wait_for(lambda: not {"self-check", "listen", "router-held"} & alerts(first), 10, "the alerts have ended")
     with cluster["d2"].in_namespace(lambda: socket.create_server(("", 81))):
-        second.accept(second.config.read_text().replace(":80", ":81"))
+        second.config.write_text(second.config.read_text().replace(":80", ":81"))
+        second.node.run(["lvsctl", "--socket", second.socket, "apply", "--force"])
         takes_over(first, second)
 
 

@@ -19,18 +19,33 @@ bool is_in_own_directory(const std::string& file) {
            about.st_uid == ::geteuid() && (about.st_mode & (S_IWGRP | S_IWOTH)) == 0;
 }
 
+std::string read_boot_id() {
+    auto id = read_file("/proc/sys/kernel/random/boot_id").value_or("unknown");
+    if (id.ends_with('\n')) id.pop_back();
+    return id;
+}
+
 }  // namespace
+
+Result<void> forget_commands(const std::string& directory) {
+    const auto path = directory + "/handoff";
+    const auto text = read_file(path);
+    if (!text) return {};
+
+    const Machine machine{read_boot_id(), wall_offset_ns()};
+    auto handoff = parse_handoff(*text, machine).handoff;
+    handoff.forget_commands();
+    return write_file_atomically(path, print_handoff(handoff, machine));
+}
 
 StateFile::StateFile(asio::io_context& loop, std::string directory, const std::string& socket_path,
                      std::function<void(Stored)> on_stored)
     : directory_(std::move(directory)),
-      boot_id_(read_file("/proc/sys/kernel/random/boot_id").value_or("unknown")),
+      boot_id_(read_boot_id()),
       spare_(socket_path + ".handoff"),
       on_stored_(std::move(on_stored)),
       blocking_worker_(loop),
-      timer_(loop) {
-    if (boot_id_.ends_with('\n')) boot_id_.pop_back();
-}
+      timer_(loop) {}
 
 Recovered StateFile::recover_with(Copies copies) {
     std::string error;

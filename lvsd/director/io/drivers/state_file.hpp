@@ -14,6 +14,9 @@
 
 namespace lvs::director {
 
+// Applies Handoff::forget_commands() to the handoff in this state directory, if there is one. No lvsd may be using it.
+[[nodiscard]] Result<void> forget_commands(const std::string& directory);
+
 class StateFile {
 public:
     StateFile(asio::io_context& loop, std::string directory, const std::string& socket_path,
